@@ -43,9 +43,14 @@ export class LogReader {
     }
     if (from < this.#log.localStartOffset) return this.#log.requireRemote().read(from, limits);
     const bound = this.#bound(limits.isolation);
+    const segment = this.#log.segments.floor(from)?.[1];
     const tail = this.#log.tail.read(from, bound, limits.maxBytes, limits.minOneMessage);
-    if (tail === undefined) return this.#readSegments(from, bound, limits);
-    return this.#withAborted(tail.records, tail.sizeInBytes, from, tail.nextOffset);
+    const data = await (tail === undefined
+      ? this.#readSegments(from, bound, limits)
+      : this.#withAborted(tail.records, tail.sizeInBytes, from, tail.nextOffset));
+    // A segment that was deleted or compacted meanwhile no longer tells which of its records were aborted.
+    const isOutdated = limits.isolation === 'lastStable' && this.#log.segments.floor(from)?.[1] !== segment;
+    return isOutdated ? this.read(from, limits) : data;
   }
 
   /** As `read`, but synchronous. `undefined` if a file must be read or the read will be refused. */

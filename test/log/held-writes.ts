@@ -4,9 +4,9 @@ import { SimulatedClock } from '../../src/platform/clock.ts';
 import type { File } from '../../src/platform/files/file-system.ts';
 import { MemoryFileSystem } from '../../src/platform/files/memory-file-system.ts';
 
-type Operation = 'write' | 'sync';
+type Operation = 'write' | 'sync' | 'read';
 
-/** Holds back the writes to open files, or their flushes, until they are let through. */
+/** Holds back the writes to open files, their flushes or their reads, until they are let through. */
 export class HeldFileSystem extends MemoryFileSystem {
   readonly #events = new EventEmitter();
   #held: Operation | undefined;
@@ -31,6 +31,11 @@ export class HeldFileSystem extends MemoryFileSystem {
       write: async (buffers, position) => {
         await this.#pass('write', path);
         await file.write(buffers, position);
+      },
+      readNow: (...what) => (this.#held === 'read' ? 0 : file.readNow(...what)),
+      read: async (...what) => {
+        await this.#pass('read', path);
+        return file.read(...what);
       },
       sync: async () => {
         await this.#pass('sync', path);

@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { KafkaError } from '../../protocol/errors.ts';
 import type { Log, TransactionRules, Verification } from '../../src/log/log.ts';
 import { append, batch, marker, openLog, produced } from './fixture.ts';
+import { HeldFileSystem } from './held-writes.ts';
 
 /** `transaction.version` 2: a marker has the epoch after that of the records. */
 const V2: TransactionRules = { transactionVersion: 2 };
@@ -188,4 +189,20 @@ it('the oldest open transaction is as old as its last batch', async () => {
   expect(log.producers.oldestTransactionTimestamp()).toBe(2000);
   await append(log, marker('abort', ID), 'coordinator');
   expect(log.producers.oldestTransactionTimestamp()).toBe(1500);
+});
+
+it('a reader of committed records gets no aborted ones from a segment that is deleted during the read', async () => {
+  const fs = new HeldFileSystem();
+  const bench = await openLog({ retentionBytes: 0 }, { fs });
+  await append(bench.log, transactional(0, 0));
+  await append(bench.log, marker('abort', ID), 'coordinator');
+  await bench.log.close();
+  const log = await bench.reopen();
+  log.updateHighWatermark(2);
+  const held = fs.hold('read', /0\.log$/);
+  const read = log.read(0, { maxBytes: 1000, minOneMessage: true, isolation: 'lastStable' });
+  await held;
+  expect(await log.deleteOldSegments()).toBe(1);
+  fs.release();
+  await expect(read).rejects.toMatchObject(refusedWith('OFFSET_OUT_OF_RANGE'));
 });
