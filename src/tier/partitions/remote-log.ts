@@ -96,22 +96,24 @@ export class RemoteLog implements RemotePart, ReadSource {
 
   async read(from: number, limits: ReadLimits): Promise<FetchData> {
     this.#checkLoaded();
-    const { spans } = this.lineage;
-    const { name, log } = this.partition;
-    if (from < (spans[0]?.segment.startOffset ?? log.localStartOffset)) {
-      // Another leader has deleted the records, and the log start follows soon.
-      throw new KafkaError('OFFSET_OUT_OF_RANGE', `offset ${from} of ${name} is no longer in remote storage`);
-    }
+    this.#checkStored(from);
     this.counts.fetchRequests++;
-    try {
-      const data = await this.#read(from, limits);
-      this.counts.fetchBytes += data.sizeInBytes;
-      return data;
-    } catch (err) {
+    const data = await this.#read(from, limits).catch((err) => {
       this.counts.fetchErrors++;
-      this.#ports.warn('read', { err, partition: name }, 'a read from remote storage failed');
+      this.#ports.warn('read', { err, partition: this.partition.name }, 'a read from remote storage failed');
       throw err;
-    }
+    });
+    // A segment that was deleted meanwhile no longer tells which of its records were aborted.
+    this.#checkStored(from);
+    this.counts.fetchBytes += data.sizeInBytes;
+    return data;
+  }
+
+  /** The log start may be behind, if another leader has deleted the records. */
+  #checkStored(offset: number): void {
+    if (offset >= (this.lineage.spans[0]?.segment.startOffset ?? this.localStartOffset)) return;
+    const message = `offset ${offset} of ${this.partition.name} is no longer in remote storage`;
+    throw new KafkaError('OFFSET_OUT_OF_RANGE', message);
   }
 
   async #read(from: number, limits: ReadLimits): Promise<FetchData> {
