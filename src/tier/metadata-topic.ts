@@ -232,8 +232,9 @@ export class MetadataTopic {
 
 const NO_SEGMENTS: readonly RemoteSegment[] = [];
 
+/** Does not pass the code on. A follower would take FENCED_LEADER_EPOCH for that of its own partition, and stop fetching. */
 function check(errorCode: number | undefined, index: number): void {
   if (errorCode === ErrorCode.NONE) return;
   const error = errorName(errorCode ?? ErrorCode.UNKNOWN_SERVER_ERROR);
-  throw new KafkaError(error, `${REMOTE_METADATA_TOPIC}-${index} is not available: ${error}`);
+  throw new KafkaError('REPLICA_NOT_AVAILABLE', `${REMOTE_METADATA_TOPIC}-${index} is not available: ${error}`);
 }

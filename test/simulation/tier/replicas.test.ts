@@ -1,10 +1,11 @@
 /** Replicas of tiered partitions: new replicas, the losers of an unclean election, and moves between log directories. */
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import { buildEndTxnMarker } from '../../../protocol/records/control.ts';
 import { electLeaders } from '../../../src/client/admin/partitions.ts';
 import { reassign } from '../../../src/client/admin/replicas.ts';
+import { Tier } from '../../../src/tier/tier.ts';
 import * as api from '../../support/apis.ts';
 import { SECURE } from '../secure-settings.ts';
 import { MINUTE_MS, TIER_SETTINGS, TieredCluster, TOPIC } from './tiered-cluster.ts';
@@ -54,6 +55,30 @@ it.each([
     expect(await world.readAll()).toEqual(world.written[0]);
   },
 );
+
+it('a new replica goes on after an election in the topic for remote metadata', async () => {
+  let isFenced = false;
+  const { open } = Tier;
+  const spy = vi.spyOn(Tier, 'open').mockImplementation((options) => {
+    const send: typeof options.send = async (...request) => {
+      const answer = await options.send(...request);
+      const topics = [{ partitions: [{ errorCode: ErrorCode.FENCED_LEADER_EPOCH }] }];
+      return isFenced ? { ...answer, topics } : answer;
+    };
+    return open({ ...options, send });
+  });
+  onTestFinished(() => spy.mockRestore());
+  const world = await TieredCluster.start({ brokers: 2 });
+  await moveTo(world, [1]);
+  await world.write(5);
+  await world.tiered();
+  isFenced = true;
+  await world.within(reassign(world.client, TOPIC, [{ partitionIndex: 0, replicas: [1, 2] }]));
+  await world.run(5000);
+  expect(world.registration().isr).toEqual([1]);
+  isFenced = false;
+  await world.until('the new replica is in sync', () => world.registration().isr.length === 2, 10_000);
+});
 
 it('an unfinished copy is replaced although the new leader has its records in the active segment', async () => {
   const world = await TieredCluster.start({ brokers: 2 });
