@@ -23,7 +23,7 @@ import { CLIENT_PROPERTIES, LATEST_MS, TransactionClients } from '../transaction
 import { Administrator } from './administrator.ts';
 import { OrdinaryClients } from './ordinary-clients.ts';
 import { checkDisks, ReplicaWatch } from './replica-watch.ts';
-import { TroubledCluster } from './troubled-cluster.ts';
+import { MIN_ISR, TroubledCluster } from './troubled-cluster.ts';
 
 const REPLICAS = 3;
 /** Times are shorter than usual, so that a short history has many elections. */
@@ -107,7 +107,7 @@ async function prepare(size: number, variant: Variant): Promise<ReadonlyMap<numb
   const client = world.newClient();
   const minIsr = {
     name: 'min.insync.replicas',
-    value: '2',
+    value: String(MIN_ISR),
     configOperation: ConfigOperation.SET,
   };
   await world.finish(alterConfigs(client, { type: ConfigResourceType.BROKER, name: '' }, [minIsr]));

@@ -1,11 +1,14 @@
 /**
  * A cluster in which much goes wrong, several things at once, but nothing that Kafka does not promise to survive. Data that
  * was not flushed survives a power failure only on other replicas, so at any time each partition keeps an eligible leader
- * that has run since it got its records.
+ * that has run since it got its records (KIP-966).
  */
 import type { PartitionRegistration } from '../../../src/metadata/image/image.ts';
 import type { SimulatedMachine } from '../../../src/platform/simulation/simulated-machine.ts';
 import { BrokerCluster, imageOf, type Node } from '../broker-cluster.ts';
+
+/** `min.insync.replicas` of these clusters. */
+export const MIN_ISR = 2;
 
 export class TroubledCluster extends BrokerCluster {
   /** Machines that lost power, until they are in sync again. */
@@ -86,7 +89,11 @@ export class TroubledCluster extends BrokerCluster {
     // A broker with a full disk ends, too, as soon as it writes.
     for (const each of this.#refusedWrites) nodes.delete(each);
     const left = new Set(Array.from(nodes.values(), ({ id }) => id));
-    return this.#partitions().every(({ isr, elr }) => [...isr, ...elr].some((id) => left.has(id)));
+    // A replica that is fenced stays eligible only if fewer than the minimum remain in sync, alive or not.
+    return this.#partitions().every(
+      ({ isr, elr }) =>
+        [...isr, ...elr].some((id) => left.has(id)) && isr.filter((id) => !left.has(id)).length < MIN_ISR,
+    );
   }
 
   /** Whether a machine that lost power is not in sync yet. */

@@ -13,7 +13,7 @@ import * as api from '../../support/apis.ts';
 import { INITIALIZE_STATE, READ_SUMMARY } from '../../support/share-member.ts';
 import { BrokerCluster } from '../broker-cluster.ts';
 import { SETTINGS as CLUSTER_SETTINGS, incomplete } from '../cluster/run-cluster.ts';
-import { TroubledCluster } from '../cluster/troubled-cluster.ts';
+import { MIN_ISR, TroubledCluster } from '../cluster/troubled-cluster.ts';
 import { CLIENT_PROPERTIES } from '../transactions/transaction-clients.ts';
 import { type DeadLetter, ShareHistory } from './history.ts';
 import { LOCK_MS, PARTITIONS, TOPIC, Worker } from './worker.ts';
@@ -159,7 +159,7 @@ async function prepare(): Promise<NonNullable<typeof prepared>> {
     }));
     return world.finish(alterConfigs(client, { type, name }, changes));
   };
-  await set(ConfigResourceType.BROKER, '', { 'min.insync.replicas': '2' });
+  await set(ConfigResourceType.BROKER, '', { 'min.insync.replicas': String(MIN_ISR) });
   const [node] = world.nodes;
   const { topicId } = await world.finish(world.createTopic(node!, TOPIC, 3, {}, PARTITIONS.length));
   await world.finish(world.createTopic(node!, DEAD_LETTERS, 3, { 'errors.deadletterqueue.group.enable': 'true' }, 1));
