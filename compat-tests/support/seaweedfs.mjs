@@ -52,6 +52,7 @@ async function start() {
   const exited = new Promise((resolve) => child.once('close', resolve));
   const port = flags['s3.port'];
   const server = {
+    pid: child.pid,
     endpoint: `http://127.0.0.1:${port}`,
     /** Samsa's settings for `s3://bucket/PREFIX`. */
     settings: (prefix) => [

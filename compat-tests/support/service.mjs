@@ -23,6 +23,7 @@ export function startService(name, [command, ...args]) {
     else if (state === 'error') waiting.shift()?.reject(new Error(`${name}: ${answer}\n${errors}`));
   });
   return {
+    pid: child.pid,
     ask: (line) =>
       new Promise((resolve, reject) => {
         if (ended !== undefined) return reject(ended);

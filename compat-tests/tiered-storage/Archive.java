@@ -9,7 +9,7 @@ import org.apache.kafka.clients.producer.*;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.serialization.*;
 
-/** Writes records that are known by their offset to `archive-0`, and checks them. Another producer measures its latency beside that. */
+/** Writes records that are known by their offset to `archive-0`, and checks them. Two other producers measure their latency beside that. */
 public class Archive implements Commands {
     static final TopicPartition ARCHIVE = new TopicPartition("archive", 0);
     static final int RECORD_BYTES = 10_000;
@@ -19,7 +19,9 @@ public class Archive implements Commands {
     static final byte[] NOISE = new byte[1_000_003 + RECORD_BYTES];
 
     final String address;
-    final List<Long> latencies = Collections.synchronizedList(new ArrayList<>());
+    /** Of a producer with `linger.ms=0`, and of one with Kafka's defaults. */
+    final List<Long> eager = Collections.synchronizedList(new ArrayList<>());
+    final List<Long> usual = Collections.synchronizedList(new ArrayList<>());
     final AtomicReference<Exception> failure = new AtomicReference<>();
 
     Archive(String address) {
@@ -38,8 +40,8 @@ public class Archive implements Commands {
             case "write" -> write(numbers[0], numbers[1]);
             case "read" -> read(numbers[0], numbers[1]);
             case "search" -> search(numbers[0], numbers[1]);
-            case "ping" -> ping();
-            case "p99" -> p99();
+            case "ping" -> ping(Map.of("linger.ms", 0), eager) + ping(Map.of(), usual);
+            case "p99" -> p99(eager) + " " + p99(usual);
             default -> throw new IllegalArgumentException(words[0]);
         };
         if (failure.get() != null) throw failure.get();
@@ -100,8 +102,8 @@ public class Archive implements Commands {
     }
 
     /** Sends 500 small records a second to `live` until the program ends. */
-    String ping() {
-        var producer = producer(Map.of("linger.ms", 0));
+    String ping(Map<String, Object> configs, List<Long> latencies) {
+        var producer = producer(configs);
         Executors.newSingleThreadScheduledExecutor().scheduleAtFixedRate(() -> {
             long sent = System.nanoTime();
             producer.send(new ProducerRecord<>("live", new byte[1000]), (written, error) -> {
@@ -113,7 +115,7 @@ public class Archive implements Commands {
     }
 
     /** In milliseconds, since the last call. */
-    String p99() {
+    static String p99(List<Long> latencies) {
         synchronized (latencies) {
             Collections.sort(latencies);
             double p99 = latencies.isEmpty() ? Double.NaN : latencies.get(latencies.size() * 99 / 100) / 1e6;

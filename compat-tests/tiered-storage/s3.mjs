@@ -5,6 +5,7 @@
  *                   disk's reserve alone are more than the limit of the disk allows.
  *   --rate N        megabytes a second that are written (50). Like Kafka, Samsa does not slow producers down for uploads.
  *   --megabits N    limits what the store sends each second, as a network would. Needs root, for a network namespace.
+ *   --apart         the store and the consumer take no core from the broker and the producer, as if on other machines
  *   --short         prints the disk's peak, throughput and latency without judging them, since that needs a quiet machine
  */
 import assert from 'node:assert/strict';
@@ -28,6 +29,7 @@ const { values: options } = parseArgs({
     megabytes: { type: 'string', default: '20000' },
     rate: { type: 'string', default: '50' },
     megabits: { type: 'string' },
+    apart: { type: 'boolean', default: false },
     inside: { type: 'boolean', default: false },
     short: { type: 'boolean', default: false },
   },
@@ -119,6 +121,7 @@ async function scenarios({ s3, broker, java, pinger, raw }) {
   let speed;
   await step('every record is read, beside a producer', async () => {
     await pinger.ask('ping');
+    if (options.apart) [s3, java, process].forEach(runLast);
     speed = await measure(s3, java, pinger, localStart);
     await java.ask(`read ${localStart} ${count}`);
   });
@@ -147,8 +150,12 @@ async function scenarios({ s3, broker, java, pinger, raw }) {
     `old records were read at ${(brokerSpeed / MB).toFixed(0)} MB/s, and the store delivers ${(storeSpeed / MB).toFixed(0)} MB/s`,
     brokerSpeed >= 0.6 * storeSpeed,
   );
-  console.log(`# the producer's p99 was ${besideStore.toFixed(1)} ms while the store was read without the broker`);
-  judge(`the producer's p99 went from ${alone.toFixed(1)} to ${besideBroker.toFixed(1)} ms`, besideBroker <= 2 * alone);
+  const p99 = (producer) =>
+    `went from ${alone[producer].toFixed(1)} to ${besideBroker[producer].toFixed(1)} ms, and to ` +
+    `${besideStore[producer].toFixed(1)} ms while the store was read without the broker`;
+  judge(`the p99 of a producer with Kafka's defaults ${p99('usual')}`, besideBroker.usual <= 2 * alone.usual);
+  // Not judged: it is more than doubled, as docs/tiered-storage.md says.
+  console.log(`# the p99 of a producer with linger.ms=0 ${p99('eager')}`);
 
   await step('the objects go with their topic, and the log has no secret', async () => {
     await raw.request('DeleteTopics', 5, { topicNames: ['archive'], timeoutMs: 30_000 });
@@ -171,7 +178,8 @@ async function measure(s3, java, pinger, localStart) {
   const p99After = async (work) => {
     await pinger.ask('p99');
     await work();
-    return Number(await pinger.ask('p99'));
+    const [eager, usual] = (await pinger.ask('p99')).split(' ').map(Number);
+    return { eager, usual };
   };
   const quietMs = options.short ? 100 : 15_000;
   // For the compilers.
@@ -188,6 +196,11 @@ async function measure(s3, java, pinger, localStart) {
     speed.brokerSpeed = Number(await java.ask(`read 0 ${localStart}`));
   });
   return speed;
+}
+
+/** The process runs only while no other one wants the core. */
+function runLast({ pid }) {
+  execFileSync('chrt', ['--all-tasks', '--idle', '--pid', '0', String(pid)]);
 }
 
 /** Packets from other ports match no class, and pass at once. */

@@ -24,7 +24,7 @@ const loadTier: TierFactory = async (options) => (await import('../tier/tier.ts'
 
 /** Null without a store. Rejects with a `ConfigError` for invalid settings. */
 export async function openTier(ports: BrokerPorts, neighbours: Neighbours, make = loadTier): Promise<Tier | null> {
-  const { config, view, fs, clock, random, loggers } = ports;
+  const { config, view, fs, clock, random, loggers, buffers } = ports;
   if (!hasRemoteStorage(config)) return null;
   const { metadata, channel, brokerClient, topics, ...parts } = neighbours;
   const tier = await make({
@@ -32,6 +32,7 @@ export async function openTier(ports: BrokerPorts, neighbours: Neighbours, make 
     fs,
     clock,
     random,
+    buffers,
     nodeId: config.nodeId,
     config: () => view.current(),
     logger: loggers.named('samsa.log'),

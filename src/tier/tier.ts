@@ -1,5 +1,6 @@
 /** Tiered storage of a broker (KIP-405, ADR 0058): gives each tiered replica its remote part. Kafka's `RemoteLogManager`. */
 import { setMaxListeners } from 'node:events';
+import type { BufferPool } from '../collections/buffer-pool.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import type { TierReport } from '../config/tier-report.ts';
 import type { FileSystem } from '../platform/files/file-system.ts';
@@ -30,6 +31,7 @@ export interface TierOptions extends MetadataTopicPorts, Pick<LeftoversPorts, 'c
   readonly replicas: Pick<ReplicaManager, 'all' | 'onPartitionChange'>;
   readonly parked: Pick<ParkedRequests, 'checkAndComplete'>;
   readonly fetchMemory: FetchMemory;
+  readonly buffers: BufferPool;
   /** Replaces the store of `samsa.remote.storage`, for simulations. */
   readonly store?: Store | undefined;
 }
@@ -47,12 +49,12 @@ export class Tier {
 
   /** Does not contact the store. Rejects with a `StoreError` for invalid settings. */
   static async open(options: TierOptions): Promise<Tier> {
-    const { config, fs, clock, logger, store } = options;
+    const { config, fs, clock, logger, buffers, store } = options;
     const closing = new AbortController();
     setMaxListeners(0, closing.signal);
     const paceDownload = paced(clock, () => config().remoteLogManagerFetchMaxBytesPerSecond);
     const pace = (bytes: number): Promise<void> => paceDownload(bytes, closing.signal);
-    return new Tier(options, await openSegmentStorage(config(), { fs, clock, logger, store, pace }), closing);
+    return new Tier(options, await openSegmentStorage(config(), { fs, clock, logger, buffers, store, pace }), closing);
   }
 
   private constructor(options: TierOptions, storage: SegmentStorage, closing: AbortController) {

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { BufferPool } from '../../src/collections/buffer-pool.ts';
 import { MemoryFileSystem } from '../../src/platform/files/memory-file-system.ts';
 import { seededRandom } from '../../src/platform/random.ts';
 import { VirtualTime } from '../../src/platform/simulation/virtual-time.ts';
@@ -21,6 +22,7 @@ async function setUp({ blockBytes = 1000, cacheBytes = 64_000 } = {}) {
   const store = bucket.connect(time);
   const storage = new SegmentStorage({
     store,
+    buffers: new BufferPool({ overwriteFreed: 0xdd }),
     fs,
     logger: linesLogger(lines),
     cacheDirectory: '/data',

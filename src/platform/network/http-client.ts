@@ -23,6 +23,8 @@ export interface HttpRequest {
   readonly timeoutMs: number;
   /** The largest body of the response. */
   readonly mostBytes: number;
+  /** Takes the body of the response, if it fits. */
+  readonly memory?: Buffer | undefined;
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -39,6 +41,17 @@ export class HttpFailure extends Error {}
 const IDLE_MS = 4000;
 /** How long a body waits for "100 Continue", which not all servers send. */
 const CONTINUE_MS = 1000;
+
+const { port1: nowhere } = new MessageChannel();
+nowhere.close();
+
+/**
+ * Frees a buffer now, by moving its memory to a closed port. Node allocates each received byte twice. As garbage, that
+ * would cause a full collection for every 13 MB of a download (ADR 0060).
+ */
+function discard({ buffer, length }: Buffer): void {
+  if (buffer instanceof ArrayBuffer && buffer.byteLength === length) nowhere.postMessage(null, [buffer]);
+}
 
 export class HttpClient {
   readonly #clock: Clock;
@@ -77,7 +90,7 @@ export class HttpClient {
 
   #exchange(
     outgoing: ClientRequest,
-    { body, headers, timeoutMs, mostBytes, signal }: HttpRequest,
+    { body, headers, timeoutMs, mostBytes, memory, signal }: HttpRequest,
   ): Promise<HttpResponse> {
     const ended = new AbortController();
     let timer: Timer | undefined;
@@ -90,7 +103,8 @@ export class HttpClient {
       };
       const receive = (incoming: IncomingMessage): void => {
         // Each chunk is copied when it arrives. Joining megabytes at the end would hold the event loop.
-        let content = Buffer.allocUnsafe(Math.min(Number(incoming.headers['content-length'] ?? 0), mostBytes));
+        let content =
+          memory ?? Buffer.allocUnsafe(Math.min(Number(incoming.headers['content-length'] ?? 0), mostBytes));
         let bytes = 0;
         awaitServer();
         incoming.on('error', fail).on('data', (chunk: Buffer) => {
@@ -98,6 +112,7 @@ export class HttpClient {
           if (bytes + chunk.length > mostBytes) return fail(new Error(`the answer has more than ${mostBytes} bytes`));
           if (bytes + chunk.length > content.length) content = Buffer.concat([content], 2 * (bytes + chunk.length));
           bytes += chunk.copy(content, bytes);
+          discard(chunk);
         });
         incoming.on('end', () => {
           resolve({ status: incoming.statusCode ?? 0, headers: incoming.headers, body: content.subarray(0, bytes) });
@@ -119,6 +134,11 @@ export class HttpClient {
       };
       signal?.addEventListener('abort', () => reject(signal.reason), { signal: ended.signal });
       outgoing.on('error', fail).on('response', receive);
+      // Node's parser listens before us, and copies what it passes on.
+      outgoing.once('socket', (socket) => {
+        socket.on('data', discard);
+        outgoing.once('close', () => socket.off('data', discard));
+      });
       awaitServer();
       write().catch(reject);
     }).finally(() => {

@@ -1,12 +1,18 @@
 /** Runs a limited number of downloads at a time, and only one for all callers that need the same key. */
+import { Slots } from '../waiting.ts';
+
 export class Downloads<T> {
   readonly #limit: number;
+  readonly #slots: Slots;
+  readonly #release: (value: T) => void;
   /** Running and waiting downloads. */
-  readonly #byKey = new Map<string, Promise<T>>();
-  readonly #waiting: (() => void)[] = [];
+  readonly #byKey = new Map<string, { readonly result: Promise<T>; callers: number }>();
 
-  constructor(limit: number) {
+  /** @param release called with a result when all of its callers have used it */
+  constructor(limit: number, release: (value: T) => void = () => {}) {
     this.#limit = limit;
+    this.#slots = new Slots(() => limit);
+    this.#release = release;
   }
 
   /** How many more downloads would start at once. */
@@ -14,17 +20,17 @@ export class Downloads<T> {
     return this.#limit - this.#byKey.size;
   }
 
-  /** The result of the download of `key`. `download` is called only if there is none yet. */
-  join(key: string, download: () => Promise<T>): Promise<T> {
-    let result = this.#byKey.get(key);
-    if (result === undefined) {
-      const turn = this.room > 0 ? Promise.resolve() : new Promise<void>((start) => this.#waiting.push(start));
-      result = turn.then(download).finally(() => {
-        this.#byKey.delete(key);
-        this.#waiting.shift()?.();
-      });
-      this.#byKey.set(key, result);
+  /** Passes the result of the download of `key` to `use`. `download` is called only if there is none yet. */
+  async join<R>(key: string, download: () => Promise<T>, use: (value: T) => R): Promise<R> {
+    let shared = this.#byKey.get(key);
+    if (shared === undefined) {
+      shared = { result: this.#slots.run(undefined, download).finally(() => this.#byKey.delete(key)), callers: 0 };
+      this.#byKey.set(key, shared);
     }
-    return result;
+    shared.callers++;
+    const value = await shared.result;
+    const used = use(value);
+    if (--shared.callers === 0) this.#release(value);
+    return used;
   }
 }

@@ -20,7 +20,8 @@ export class MemoryCache<T> {
   /** A failed download is not remembered. */
   async get(key: string, download: () => Promise<T>): Promise<T> {
     const known = this.#values.get(key);
-    if (known === undefined) return this.#downloads.join(key, async () => this.#add(key, await download()));
+    const add = async (): Promise<T> => this.#add(key, await download());
+    if (known === undefined) return this.#downloads.join(key, add, (value) => value);
     this.#values.delete(key);
     this.#values.set(key, known);
     return known;

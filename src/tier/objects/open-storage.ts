@@ -4,7 +4,9 @@ import { openStore, type StorePorts } from '../stores/open-store.ts';
 import type { Store } from '../stores/store.ts';
 import { SegmentStorage, type SegmentStorageOptions } from './segment-storage.ts';
 
-export interface StoragePorts extends StorePorts, Pick<SegmentStorageOptions, 'logger' | 'blockBytes' | 'pace'> {
+export interface StoragePorts
+  extends StorePorts,
+    Pick<SegmentStorageOptions, 'logger' | 'buffers' | 'blockBytes' | 'pace'> {
   /** Replaces the store of `samsa.remote.storage`, for simulations. */
   readonly store?: Store | undefined;
 }

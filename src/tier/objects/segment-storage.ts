@@ -4,6 +4,7 @@
  */
 import { setMaxListeners } from 'node:events';
 import { decompress } from '../../../protocol/records/compression.ts';
+import type { BufferPool } from '../../collections/buffer-pool.ts';
 import type { RemoteSegment, TopicIdPartition } from '../metadata/records.ts';
 import { type ByteRange, bytesSource, type PutOptions, type Source, type Store, StoreError } from '../stores/store.ts';
 import { BlockCache, type BlockCacheOptions } from './block-cache.ts';
@@ -33,6 +34,8 @@ export interface SegmentData {
 
 export interface SegmentStorageOptions extends BlockCacheOptions {
   readonly store: Store;
+  /** The memory of downloads and reads. As garbage, it would stop the event loop for tens of milliseconds. */
+  readonly buffers: BufferPool;
   /** The size of a download. Default: 4 MiB. */
   readonly blockBytes?: number;
   /** Awaited before each download of a log, to limit the bandwidth. */
@@ -54,7 +57,7 @@ export class SegmentStorage {
   readonly #store: Store;
   readonly #blockBytes: number;
   readonly #blocks: BlockCache;
-  readonly #downloads = new Downloads<Buffer>(MOST_DOWNLOADS);
+  readonly #downloads: Downloads<Buffer>;
   readonly #indexes = new MemoryCache<Buffer>(INDEX_CACHE_BYTES, (index) => index.length);
   readonly #manifests = new MemoryCache<Manifest>(
     MANIFEST_CACHE_BYTES,
@@ -68,6 +71,7 @@ export class SegmentStorage {
     this.#store = options.store;
     this.#blockBytes = options.blockBytes ?? BLOCK_BYTES;
     this.#blocks = new BlockCache(options, this.#blockBytes);
+    this.#downloads = new Downloads(MOST_DOWNLOADS, (block) => options.buffers.release(block));
     this.#runs = new Runs(this.#blocks.capacity);
     setMaxListeners(0, this.#closing.signal);
   }
@@ -82,7 +86,7 @@ export class SegmentStorage {
   }
 
   /**
-   * Bytes of a segment's log, fewer at its end. The caller may keep them. While blocks are read in a row,
+   * Bytes of a segment's log, fewer at its end. The caller owns their pooled memory. While blocks are read in a row,
    * the following ones are downloaded too, also from the segment `next`. A download continues if its caller has lost interest,
    * so the next fetch finds the block.
    */
@@ -93,7 +97,7 @@ export class SegmentStorage {
     { next }: { readonly next?: RemoteSegment | undefined } = {},
   ): Promise<Buffer> {
     const end = Math.min(position + length, segment.sizeBytes);
-    const bytes = Buffer.allocUnsafe(Math.max(end - position, 0));
+    const bytes = this.#options.buffers.take(Math.max(end - position, 0));
     const parts: Promise<void>[] = [];
     for (let at = position; at < end; ) {
       const block = Math.floor(at / this.#blockBytes);
@@ -143,7 +147,7 @@ export class SegmentStorage {
     const key = blockKey(segment, block);
     const isCached = this.#blocks.has(key) && (await this.#blocks.read(key, start, into));
     this.stats[isCached ? 'hits' : 'misses']++;
-    if (!isCached) (await this.#download(segment, block)).copy(into, 0, start);
+    if (!isCached) await this.#download(segment, block, (bytes) => bytes.copy(into, 0, start));
   }
 
   #readAhead(segment: RemoteSegment, block: number, next: RemoteSegment | undefined): void {
@@ -166,18 +170,21 @@ export class SegmentStorage {
     }
   }
 
-  #download(segment: RemoteSegment, block: number): Promise<Buffer> {
+  #download(segment: RemoteSegment, block: number, use: (bytes: Buffer) => void = () => {}): Promise<void> {
     const key = blockKey(segment, block);
-    return this.#downloads.join(key, async () => {
+    const download = async (): Promise<Buffer> => {
       const position = block * this.#blockBytes;
       const range = { position, length: Math.min(this.#blockBytes, segment.sizeBytes - position) };
       const { compressed } = await this.#manifest(segment);
       await this.#options.pace?.(range.length);
       const log = keyOf(segment, 'log');
-      const bytes = await (compressed ? this.#readCompressed(log, range, compressed) : this.#readExactly(log, range));
+      const bytes = await (compressed
+        ? this.#readCompressed(log, range, compressed)
+        : this.#readExactly(log, { ...range, memory: this.#options.buffers.take(range.length) }));
       if (!this.#blocks.has(key)) await this.#blocks.write(key, bytes);
       return bytes;
-    });
+    };
+    return this.#downloads.join(key, download, use);
   }
 
   async #readCompressed(key: string, range: ByteRange, chunks: NonNullable<Manifest['compressed']>): Promise<Buffer> {

@@ -80,8 +80,8 @@ export class DirectoryStore implements Store {
         throw codeOf(error) === 'ENOENT' ? missingObject(this, key) : error;
       });
       try {
-        const size = await file.size();
-        return await fill(Buffer.allocUnsafe(Math.max(0, Math.min(length, size - position))), file, position);
+        const bytes = Math.max(0, Math.min(length, (await file.size()) - position));
+        return await fill(range?.memory?.subarray(0, bytes) ?? Buffer.allocUnsafe(bytes), file, position);
       } finally {
         await file.close();
       }

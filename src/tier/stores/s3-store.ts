@@ -39,7 +39,7 @@ export interface S3StoreOptions {
   readonly clock: Clock;
 }
 
-interface S3Request extends Pick<HttpRequest, 'method' | 'headers' | 'body' | 'signal'> {
+interface S3Request extends Pick<HttpRequest, 'method' | 'headers' | 'body' | 'memory' | 'signal'> {
   /** Relative to the bucket, and encoded. */
   readonly path: string;
   readonly mostBytes?: number;
@@ -92,12 +92,19 @@ export class S3Store implements Store {
   }
 
   async read(key: string, range?: ByteRange, signal?: AbortSignal): Promise<Buffer> {
-    const { position = 0, length = MOST_BYTES } = range ?? {};
+    const { position = 0, length = MOST_BYTES, memory } = range ?? {};
     // HTTP has no empty ranges.
     const headers = range && { range: `bytes=${position}-${position + Math.max(length, 1) - 1}` };
     const mostBytes = Math.max(length, MOST_BYTES);
     const action = `read ${key}`;
-    const response = await this.#send(action, { method: 'GET', path: this.#pathOf(key), headers, signal, mostBytes });
+    const response = await this.#send(action, {
+      method: 'GET',
+      path: this.#pathOf(key),
+      headers,
+      signal,
+      mostBytes,
+      memory,
+    });
     if (response.status === 206) return response.body.subarray(0, length);
     if (response.status === 200) return response.body.subarray(position, position + length);
     if (response.status === 416) return Buffer.alloc(0);
@@ -136,7 +143,7 @@ export class S3Store implements Store {
 
   async #send(action: string, request: S3Request): Promise<HttpResponse> {
     const { bucketUrl, region, timeoutMs, credentials, http, clock } = this.#options;
-    const { method, body, signal, mostBytes = MOST_BYTES } = request;
+    const { method, body, memory, signal, mostBytes = MOST_BYTES } = request;
     const url = new URL(bucketUrl.href + request.path);
     const keys = await credentials.current();
     const unsigned = {
@@ -148,7 +155,7 @@ export class S3Store implements Store {
     const path = url.pathname + url.search;
     const { headers } = aws4.sign({ service: 's3', region, method, host: url.host, path, headers: unsigned }, keys);
     try {
-      return await http.send({ method, url, headers, body, timeoutMs, mostBytes, signal });
+      return await http.send({ method, url, headers, body, timeoutMs, mostBytes, memory, signal });
     } catch (cause) {
       if (!(cause instanceof HttpFailure)) throw cause;
       const advice = `Check that ${url.origin} is up, and samsa.remote.storage.s3.endpoint`;

@@ -21,6 +21,8 @@ export interface PutOptions {
 export interface ByteRange {
   readonly position: number;
   readonly length: number;
+  /** `length` bytes that the store may use for its answer. After a failure, they may still be written to. */
+  readonly memory?: Buffer;
 }
 
 export interface StoredObject {
