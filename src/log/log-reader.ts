@@ -97,6 +97,8 @@ export class LogReader {
         if (isolation === 'lastStable') return this.#withAborted(buffers, records.length, from, nextOffset);
         return { records: buffers, sizeInBytes: records.length, nextOffset, abortedTransactions: null };
       }
+      // If the segment was compacted or deleted meanwhile, its successors may have gone with it.
+      if (this.#log.segments.get(segment.baseOffset) !== segment) return this.read(from, limits);
       segment = this.#log.segments.higher(segment.baseOffset)?.[1];
     }
     const abortedTransactions = isolation === 'lastStable' ? [] : null;

@@ -19,8 +19,13 @@ export class HeldFileSystem extends MemoryFileSystem {
     await once(this.#events, 'held');
   }
 
-  release(): void {
+  /** Lets later operations through. The held ones wait for `release`. */
+  holdNoMore(): void {
     this.#held = undefined;
+  }
+
+  release(): void {
+    this.holdNoMore();
     this.#events.emit('released');
   }
 

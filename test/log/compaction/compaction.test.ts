@@ -397,6 +397,26 @@ describe('compaction', () => {
     expect([...last.values()].sort()).toEqual(['v57', 'v58', 'v59']);
   });
 
+  it('a reader in a gap skips nothing if the next segments are merged during its read', async () => {
+    const fs = new HeldFileSystem();
+    const { log: written, clock, reopen } = await openLog({ ...POLICY, segmentBytes: 1 }, { fs });
+    for (const baseOffset of [0, 5, 6, 7]) {
+      const record = { timestamp: NOW, key: Buffer.from(`k${baseOffset}`), value: Buffer.from('v') };
+      await written.appendAsFollower(buildBatch([record], { baseOffset }));
+    }
+    await written.close();
+    const log = await reopen({ config: { ...written.config, segmentBytes: 10_000 } });
+    log.updateHighWatermark(8);
+    const held = fs.hold('read', /0\.log$/);
+    const read = readAll(log, 1);
+    await held;
+    fs.holdNoMore();
+    await compact(log, clock);
+    expect(log.segmentCount).toBe(2);
+    fs.release();
+    expect((await read).map(([offset]) => offset)).toEqual([5, 6, 7]);
+  });
+
   it('turns messages of the old formats into batches of magic 2', async () => {
     const { log, clock } = await bench();
     const message = (offset: number, key: string, value: string) =>
