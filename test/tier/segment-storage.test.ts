@@ -111,6 +111,13 @@ describe('reads', () => {
     expect(storage.stats).toEqual({ downloadedBytes: 1000, misses: 3, hits: 1 });
   });
 
+  test('get their part of a shared download before its memory is reused', async () => {
+    const { storage, run, upload } = await setUp({ blockBytes: 32_768, cacheBytes: 0 });
+    const { segment, log } = await upload(1, 100_000);
+    const parts = await run(Promise.all([0, 20_000, 40_000, 60_000].map((at) => storage.read(segment, at, 20_000))));
+    expect(Buffer.concat(parts).equals(log.subarray(0, 80_000))).toBe(true);
+  });
+
   test('in a row wait for few of the downloads, also in the next segment, and download nothing twice', async () => {
     const { storage, run, upload, readAll, time } = await setUp();
     const [first, second] = [await upload(1, 40_000), await upload(2, 40_000)];

@@ -119,6 +119,8 @@ export class RemoteLog implements RemotePart, ReadSource {
   async #read(from: number, limits: ReadLimits): Promise<FetchData> {
     const bound = this.partition.endOffset(limits.isolation);
     if (from >= bound) return nothing(from, limits);
+    // It may move during the read. The log then gets these records from the store.
+    const { localStartOffset } = this;
     for (const segment of this.#segmentsFrom(from)) {
       const read = await segment.read(from, bound, limits.maxBytes);
       if (read === undefined) continue;
@@ -128,8 +130,7 @@ export class RemoteLog implements RemotePart, ReadSource {
       return { records: [records], sizeInBytes: records.length, nextOffset, abortedTransactions };
     }
     // The records up to the local ones were lost in an unclean election. Readers skip them, as after compaction.
-    const { log } = this.partition;
-    const local = await log.read(log.localStartOffset, { ...limits, mayStayInFile: false });
+    const local = await this.partition.log.read(localStartOffset, { ...limits, mayStayInFile: false });
     return local.records.length < 2 ? local : { ...local, records: [Buffer.concat(local.records)] };
   }
 

@@ -56,7 +56,8 @@ export class SimulatedStore {
         call(signal, () => {
           const bytes = objects.get(key);
           if (bytes === undefined) throw missingObject(store, key);
-          return Buffer.from(range ? bytes.subarray(range.position, range.position + range.length) : bytes);
+          const part = range ? bytes.subarray(range.position, range.position + range.length) : bytes;
+          return range?.memory?.subarray(0, part.copy(range.memory)) ?? Buffer.from(part);
         }),
       delete: (key, signal) => call(signal, () => void objects.delete(key)),
       async *list(prefix, signal) {
