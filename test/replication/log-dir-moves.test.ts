@@ -28,6 +28,7 @@ class Lives {
   logs!: LogManager;
   moves!: LogDirMoves;
   bytesPerSecond = Number.POSITIVE_INFINITY;
+  onAssign: () => void = () => {};
   onReplaced: (log: Log) => void = () => {};
 
   constructor(tracksDurability: boolean, seed: number) {
@@ -55,6 +56,7 @@ class Lives {
       assign: async ({ directoryId }) => {
         if (fs.isPoweredOff) throw new Error('no power');
         this.assigned = directoryId;
+        this.onAssign();
       },
     });
   }
@@ -190,6 +192,50 @@ describe('a move to another log dir', () => {
     await lives.moved();
     expect(lives.log.directory).toBe('/b/orders-0');
     expect(await valuesOf(lives.log)).toEqual(acknowledged);
+    await lives.logs.close();
+  });
+
+  it.each(['before', 'after'])('leaves out records that were truncated %s a restart', async (when) => {
+    const lives = new Lives(false, 1);
+    const { acknowledged } = await beginSlowly(lives);
+    const copied = lives.logs.futures.get(ORDERS)!.log.logEndOffset;
+    expect(copied).toBeGreaterThan(2);
+    const diverge = async (): Promise<void> => {
+      await lives.log.truncateTo(2);
+      for (let i = 0; i < copied; i++) await append(lives.log, batch(['new']), 'client', 1);
+    };
+    await lives.moves.stop();
+    if (when === 'before') await diverge();
+    await lives.logs.close();
+    lives.bytesPerSecond = Number.POSITIVE_INFINITY;
+    await lives.begin();
+    if (when === 'after') await diverge();
+    lives.moves.resume();
+    await lives.moved();
+    expect(lives.log.directory).toBe('/b/orders-0');
+    expect(await valuesOf(lives.log)).toEqual([...acknowledged.slice(0, 2), ...Array(copied).fill('new')]);
+    await lives.logs.close();
+  });
+
+  it('keeps a log start and a config that change during the swap, and is compacted from its start', async () => {
+    const lives = new Lives(false, 1);
+    await lives.begin();
+    await write(await lives.logs.getOrCreate(ORDERS, TOPIC_ID, IDS.get('/a')), [], 10);
+    await lives.logs.close();
+    await lives.fs.writeFile('/a/cleaner-offset-checkpoint', '0\n1\norders 0 8\n');
+    await lives.begin();
+    const { log } = lives;
+    log.updateHighWatermark(10);
+    lives.onAssign = () => {
+      log.incrementLogStartOffset(3);
+      log.updateConfig({ ...config, retentionMs: 123 });
+    };
+    await lives.moves.begin(ORDERS, '/b');
+    await lives.moved();
+    await lives.moves.stop();
+    expect([lives.log.directory, lives.log.logStartOffset]).toEqual(['/b/orders-0', 3]);
+    expect(lives.log.config.retentionMs).toBe(123);
+    expect(String(await lives.fs.readFile('/b/cleaner-offset-checkpoint'))).toContain('\norders 0 0\n');
     await lives.logs.close();
   });
 

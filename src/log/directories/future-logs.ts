@@ -152,8 +152,8 @@ export class FutureLogs {
       });
       await this.#discard(current);
     } else {
-      // If the active log lost records in a crash, the copy must lose them, too.
-      await held.log.truncateTo(current.log.logEndOffset);
+      // If the active log lost records in a crash or a truncation, the copy must lose them, too.
+      await held.log.truncateTo(commonEnd(held.log, current.log));
       logger.info({ log: name, from: current.home.path, to: home.path }, 'a move between log dirs continues');
     }
   }
@@ -172,10 +172,7 @@ export class FutureLogs {
     await current.log.handOver(async () => {
       await catchUp();
       const { log, home } = held;
-      log.updateConfig(current.log.config);
-      log.updateHighWatermark(current.log.highWatermark);
-      log.incrementLogStartOffset(current.log.logStartOffset);
-      log.tiered.remote = current.log.tiered.remote;
+      copyState(current.log, log);
       await log.flush();
       try {
         if (home.id !== undefined) await assign(home.id);
@@ -184,6 +181,8 @@ export class FutureLogs {
         await this.#assignBack(current, assign);
         throw error;
       }
+      // Configs and DeleteRecords do not wait in the log's queue.
+      copyState(current.log, log);
       onSwapped(log);
       return log;
     });
@@ -208,8 +207,9 @@ export class FutureLogs {
     const { topicPartition } = log;
     const name = logDirectoryName(topicPartition);
     await directories.orOffline(home, async () => {
-      const cleanerOffset = current?.home.cleanerOffset(topicPartition);
-      if (cleanerOffset !== undefined) await home.setCleanerOffset(topicPartition, cleanerOffset);
+      // The copy may have records that a compaction has removed from the log since, so all of it is compacted again.
+      const wasCompacted = current?.home.cleanerOffset(topicPartition) !== undefined;
+      if (wasCompacted) await home.setCleanerOffset(topicPartition, log.logStartOffset);
       await log.rename(pathOf(topicPartition, home));
       await fs.syncDirectory(home.path);
     });
@@ -228,6 +228,21 @@ export class FutureLogs {
     await remover.remove(held);
     await directories.orOffline(home, () => home.forget([log.topicPartition]));
   }
+}
+
+function copyState(from: Log, to: Log): void {
+  to.updateConfig(from.config);
+  to.updateHighWatermark(from.highWatermark);
+  to.incrementLogStartOffset(from.logStartOffset);
+  to.tiered.remote = from.tiered.remote;
+}
+
+/** The offset up to which a copy has the records of its log. 0 if the log does not know the copy's last epoch. */
+function commonEnd(copy: Log, log: Log): number {
+  const epoch = copy.latestEpoch();
+  if (epoch === undefined) return log.logEndOffset;
+  const end = log.endOffsetForEpoch(epoch);
+  return end?.leaderEpoch === epoch ? end.endOffset : 0;
 }
 
 /** @throws KAFKA_STORAGE_ERROR */

@@ -15,11 +15,11 @@ export interface LogCopyOptions {
 
 export class LogCopy {
   readonly #options: LogCopyOptions;
-  #truncations: number;
+  /** From the opening of the log on: a copy that is continued may have been made before a truncation. */
+  #truncations = 0;
 
   constructor(options: LogCopyOptions) {
     this.#options = options;
-    this.#truncations = options.from.truncations;
   }
 
   /** Resolves when the copy is close to the log's end. Rejects with the signal's reason or an error of the logs. */
