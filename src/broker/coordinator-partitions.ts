@@ -56,6 +56,10 @@ export class CoordinatorPartitions implements PartitionWriter {
     };
   }
 
+  settled(topicPartition: TopicPartition): Promise<void> {
+    return this.#replicas.get(topicPartition).log.settled();
+  }
+
   async read(topicPartition: TopicPartition, startOffset: number, maxBytes: number): Promise<{ records: Buffer[] }> {
     const limits = { maxBytes, minOneMessage: true, isolation: 'logEnd' } as const;
     const { records } = await this.#replicas.get(topicPartition).read(startOffset, limits);

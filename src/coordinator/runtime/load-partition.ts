@@ -34,6 +34,8 @@ export interface LoadSummary {
 export async function loadPartition<R>(options: LoadOptions<R>): Promise<LoadSummary | null> {
   const { partition, writer, registry } = options;
   const maxBytes = Math.min(options.bufferBytes, READ_BYTES_AT_ONCE);
+  await writer.settled(partition);
+  if (options.isCancelled()) return null;
   let nextOffset = writer.logStartOffset(partition);
   let numRecords = 0;
   while (nextOffset < writer.logEndOffset(partition)) {

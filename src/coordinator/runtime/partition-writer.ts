@@ -44,6 +44,8 @@ export interface PartitionWriter {
   highWatermark(partition: TopicPartition): Offset;
   /** Calls `listener` for each new high watermark. Returns a function that stops this. */
   onHighWatermark(partition: TopicPartition, listener: (highWatermark: Offset) => void): () => void;
+  /** Resolves when the appends and truncations that the replica began as a follower are done. */
+  settled(partition: TopicPartition): Promise<void>;
   /** The stored batches from `startOffset` to the log's end; empty if there are none. */
   read(
     partition: TopicPartition,

@@ -204,6 +204,16 @@ describe('coordinator runtime', () => {
     expect(await read('a')).toBe(7);
   });
 
+  it('loads a record that the replica was still writing when it was elected', async () => {
+    const { runtime, writer, read } = counters();
+    const written = settled().then(() => {
+      writer.fill(0, buildBatch([{ timestamp: 0, key: Buffer.from('a'), value: Buffer.from('7') }]));
+    });
+    writer.settled = () => written;
+    await runtime.elect(0, 0);
+    expect(await read('a')).toBe(7);
+  });
+
   it('gives up a partition that is still loading', async () => {
     const { runtime, writer } = counters();
     writer.fill(0, buildBatch([{ timestamp: 0, key: Buffer.from('a'), value: Buffer.from('7') }]));

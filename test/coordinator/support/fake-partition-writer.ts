@@ -34,6 +34,7 @@ export class FakePartitionWriter implements PartitionWriter {
   }[] = [];
   /** The answer of the transaction coordinator. */
   verification: (producer: TransactionalProducer) => Promise<void> = async () => {};
+  settled: () => Promise<void> = async () => {};
   readonly #held: HeldAppend[] = [];
   readonly #logs = new Map<number, FakeLog>();
 
