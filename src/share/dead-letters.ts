@@ -51,7 +51,7 @@ export async function writeDeadLetters(dead: DeadRecords, ports: DeadLetterPorts
   let originals: Originals = { byOffset: new Map(), nextOffset: copiesRecords ? 0 : Number.POSITIVE_INFINITY };
   for (const run of dead.runs) {
     for (let offset = run.firstOffset; offset <= run.lastOffset; offset++) {
-      if (offset >= originals.nextOffset) originals = await readOriginals(dead.partition, offset, ports);
+      if (offset >= originals.nextOffset) originals = await awaitOriginals(dead, offset, ports);
       const original = originals.byOffset.get(offset);
       const bare = { timestamp: ports.clock.now(), key: null, value: null, headers: headersOf(dead, run, offset) };
       const copy = original === undefined ? bare : { ...bare, key: original.key, value: original.value };
@@ -114,6 +114,18 @@ interface Originals {
   readonly nextOffset: number;
 }
 
+/** Waits for a disk or a store that fails. After the last attempt, the remaining letters have no key and value. */
+function awaitOriginals(
+  { partition, signal }: DeadRecords,
+  offset: number,
+  ports: DeadLetterPorts,
+): Promise<Originals> {
+  return repeat(() => readOriginals(partition, offset, ports), signal, ports.clock).catch((error) => {
+    if (signal.aborted || !(error instanceof KafkaError)) throw error;
+    return { byOffset: new Map(), nextOffset: Number.POSITIVE_INFINITY };
+  });
+}
+
 /** Reads from the batch at `offset`. What cannot be read becomes a letter without key and value. */
 async function readOriginals(partition: Partition, offset: number, ports: DeadLetterPorts): Promise<Originals> {
   // Each batch may take a millisecond to decompress.
@@ -127,6 +139,11 @@ async function readOriginals(partition: Partition, offset: number, ports: DeadLe
     // The records are on their way from remote storage. The read has waited for them for a while.
     release();
     return readOriginals(partition, offset, ports);
+  }
+  const { error } = reads[0]!;
+  if (error?.error === 'KAFKA_STORAGE_ERROR' || error?.error === 'REPLICA_NOT_AVAILABLE') {
+    release();
+    throw error;
   }
   try {
     const [batch] = reads[0]!.data.records.flatMap(allBatches);
@@ -170,7 +187,7 @@ async function send(dead: DeadRecords, name: string, letters: NewRecord[], ports
 }
 
 /** Repeats `work` after retriable errors. */
-async function repeat(work: () => Promise<void>, signal: AbortSignal, clock: Clock): Promise<void> {
+async function repeat<T>(work: () => Promise<T>, signal: AbortSignal, clock: Clock): Promise<T> {
   for (let attempt = 0; ; attempt++) {
     signal.throwIfAborted();
     try {

@@ -1,7 +1,9 @@
 /** Dead-letter topics of share groups. Headers and rules are those of Apache Kafka 4.4 (KIP-1191). */
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { KafkaError } from '../../protocol/errors.ts';
 import { BrokerClient } from '../../src/broker/nodes/broker-client.ts';
 import type { ConsumedMessage } from '../../src/client/messages.ts';
+import { Log } from '../../src/log/log.ts';
 import { ConnectionError } from '../../src/net/client-socket.ts';
 import { ACCEPT, GAP, REJECT, RELEASE } from '../support/share-member.ts';
 import { LOCK_MS, Scene } from './scene.ts';
@@ -83,6 +85,29 @@ it('the next leader writes the letters that an earlier one could not', () =>
     expect(await (await scene.member()).take({ maxWaitMs: 1000 })).toBe('');
     expect((await scene.read(DLQ)).map(({ value }) => `${value}`)).toEqual(['job']);
   }));
+
+it.each([
+  { failsMs: 5000, value: 'job' },
+  { failsMs: 40_000, value: 'null' },
+])('a letter waits a while for a record that cannot be read: %o', ({ failsMs, value }) =>
+  Scene.of({ group: COPYING }, async (scene) => {
+    await scene.createTopic(DLQ, ENABLED);
+    await scene.produce(1);
+    const a = await scene.member();
+    await a.take();
+    const original = Log.prototype.readNow;
+    const read = vi.spyOn(Log.prototype, 'readNow').mockImplementation(function (this: Log, from, limits) {
+      if (this.topicPartition.topic === 'jobs') throw new KafkaError('KAFKA_STORAGE_ERROR', 'planted');
+      return original.call(this, from, limits);
+    });
+    onTestFinished(() => read.mockRestore());
+    await a.say([0, 0, REJECT]);
+    await scene.world.sleep(failsMs);
+    read.mockRestore();
+    await scene.world.sleep(5000);
+    expect((await scene.read(DLQ)).map((letter) => `${letter.value}`)).toEqual([value]);
+  }),
+);
 
 it('the broker creates the topic if it may', () =>
   Scene.of({ group: GROUP, broker: { 'errors.deadletterqueue.auto.create.topics.enable': 'true' } }, async (scene) => {
