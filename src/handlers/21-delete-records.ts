@@ -1,6 +1,7 @@
 /** DeleteRecords (KIP-107): moves the log start to an offset or to the high watermark (−1), on all live replicas. */
 import { ErrorCode, KafkaError, toKafkaError } from '../../protocol/errors.ts';
 import { deleteRecordsRequest, deleteRecordsResponse } from '../../protocol/schema/21-delete-records.ts';
+import { REMOTE_METADATA_TOPIC } from '../config/tiered-storage.ts';
 import { isInternalTopic } from '../coordinator/internal-topics.ts';
 import type { TopicPartition } from '../log/log.ts';
 import { AclOperation } from '../metadata/image/acls.ts';
@@ -68,7 +69,8 @@ function begin(
 ): Deletion {
   try {
     checkTopicAccess(broker, context, AclOperation.DELETE, topic);
-    if (isInternalTopic(topic)) {
+    // Apache Kafka accepts the topic for remote metadata, and then no longer finds the remote segments.
+    if (isInternalTopic(topic) || topic === REMOTE_METADATA_TOPIC) {
       throw new KafkaError('INVALID_TOPIC_EXCEPTION', `records of internal topic ${topic} cannot be deleted`);
     }
     const partition = broker.replicas.get({ topic, partition: partitionIndex });

@@ -54,6 +54,19 @@ it('the metadata topic is not deleted while a topic is tiered', async () => {
   expect([await remove(TOPIC), await remove('__remote_log_metadata')]).toEqual([ErrorCode.NONE, ErrorCode.NONE]);
 });
 
+it('no records of the metadata topic are deleted', async () => {
+  const world = await TieredCluster.start();
+  await world.write(9);
+  await world.tiered();
+  const partitions = [0, 1].map((partitionIndex) => ({ partitionIndex, offset: -1 }));
+  const request = { topics: [{ name: '__remote_log_metadata', partitions }], timeoutMs: 1000 };
+  const { topics } = await world.within((await world.within(world.client.any())).send(api.deleteRecords, request));
+  world.restart(world.leader());
+  await world.run(MINUTE_MS);
+  expect(await world.readAll()).toEqual(world.written[0]);
+  expect(topics[0]!.partitions[0]!.errorCode).toBe(ErrorCode.INVALID_TOPIC_EXCEPTION);
+});
+
 it('a reset leaves no objects behind', async () => {
   const world = await TieredCluster.start();
   await world.write(9);
