@@ -1,7 +1,8 @@
-import type { KafkaError } from '../../protocol/errors.ts';
+import { isRetriable, KafkaError } from '../../protocol/errors.ts';
 import { batches } from '../../protocol/records/batch.ts';
 import { fetchRequest, fetchResponse } from '../../protocol/schema/01-fetch.ts';
 import type { Decoded } from '../../protocol/schema/table.ts';
+import { ConnectionError } from '../net/client-socket.ts';
 import type { Cluster } from './cluster.ts';
 import { requestError, throwIfFailed } from './errors.ts';
 import { abortedFilter, type ConsumedMessage, readRecords } from './messages.ts';
@@ -101,7 +102,10 @@ export class Fetcher {
   async #awaitsStore(fetched: readonly FetchedPartition[]): Promise<boolean> {
     const behind = fetched.filter(({ fetchOffset, endOffset }) => fetchOffset < endOffset);
     if (behind.length === 0) return false;
-    const { found } = await listOffsetsOnce(this.#cluster, behind, EARLIEST_LOCAL);
+    const { found, failure } = await listOffsetsOnce(this.#cluster, behind, EARLIEST_LOCAL);
+    // The leader has changed or ended, and the next fetch reports that.
+    if (failure instanceof ConnectionError || (failure instanceof KafkaError && isRetriable(failure.error)))
+      return true;
     return behind.some((each) => each.fetchOffset < (found.get(partitionName(each)) ?? -1));
   }
 

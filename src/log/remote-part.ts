@@ -11,6 +11,8 @@ export interface PendingRead {
   readonly isRunning: boolean;
   /** Whether the read has begun. */
   readonly hasBegun: boolean;
+  /** These records were read before, but did not reach their reader. So its fetch waits even if it has others. */
+  readonly isRepeated: boolean;
   /** `remote.fetch.max.wait.ms` */
   readonly maxWaitMs: number;
 }

@@ -156,7 +156,7 @@ export class Fetch extends SyncPromise<FetchReads> {
       isPending ||= pending !== undefined;
     }
     // As in Kafka, a fetch waits for remote storage whatever its own time is. Here it does not if it has other records.
-    if (isPending) return bytes === 0;
+    if (isPending) return bytes === 0 || reads.some(isRepeated);
     return this.#options.maxWaitMs > 0 && bytes < this.#minBytes;
   }
 
@@ -172,7 +172,8 @@ export class Fetch extends SyncPromise<FetchReads> {
    */
   #park(reads: readonly PartitionRead[]): void {
     const pending = reads.find((read) => read.pending !== undefined)?.pending;
-    const minBytes = pending === undefined ? this.#minBytes : 1;
+    const enough = reads.some(isRepeated) ? Number.POSITIVE_INFINITY : 1;
+    const minBytes = pending === undefined ? this.#minBytes : enough;
     const wait = new FetchWait(reads, minBytes, this.#options.isolation, (each) => this.#isHeldBack(each));
     // During the wait only sizes are kept.
     this.#release();
@@ -419,6 +420,10 @@ export class Fetch extends SyncPromise<FetchReads> {
     const isCut = nextOffset < standing.endOffset && (sizeInBytes > 0 || !minOneMessage);
     return readOf(standing, data, sizeInBytes, isCut ? Math.max(sizeInBytes, wanted.maxBytes) : sizeInBytes);
   }
+}
+
+function isRepeated({ pending }: PartitionRead): boolean {
+  return pending?.isRepeated === true;
 }
 
 function addTo(progress: Progress, read: PartitionRead): void {

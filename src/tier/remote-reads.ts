@@ -11,6 +11,8 @@ import type { FetchMemory } from '../replication/fetch-memory.ts';
 
 /** How long a result waits for its reader. */
 const KEPT_MS = 10_000;
+/** How many keys of past reads are kept. */
+const REMEMBERED_READS = 4096;
 
 export interface RemoteReadsPorts {
   readonly clock: Clock;
@@ -43,6 +45,8 @@ interface Read extends PendingRead {
 export class RemoteReads {
   readonly #ports: RemoteReadsPorts;
   readonly #reads = new Map<string, Read>();
+  /** The keys of the last successful reads, the oldest first. */
+  readonly #past = new Set<string>();
   #heldBytes = 0;
   #running = 0;
 
@@ -97,7 +101,7 @@ export class RemoteReads {
     // One read may always run, as each fetch may always have one batch.
     const hasMemory = this.#freeBytes >= wantedBytes || this.#reads.size === 0;
     if (!hasMemory || this.#running >= remoteLogReaderMaxPendingTasks) {
-      return { hasBegun: false, isRunning: false, maxWaitMs: remoteFetchMaxWaitMs };
+      return { hasBegun: false, isRunning: false, isRepeated: false, maxWaitMs: remoteFetchMaxWaitMs };
     }
     return this.#run(source, from, { ...limits, maxBytes: Math.floor(Math.min(wantedBytes, this.#freeBytes)) }, false);
   }
@@ -113,7 +117,8 @@ export class RemoteReads {
   #run(source: ReadSource, from: number, limits: ReadLimits, isAhead: boolean): Read {
     const key = keyOf(source, from, limits);
     const maxWaitMs = this.#ports.config().remoteFetchMaxWaitMs;
-    const read: Read = { hasBegun: true, isRunning: true, isAhead, maxWaitMs, bytes: 0 };
+    const isRepeated = this.#past.delete(key);
+    const read: Read = { hasBegun: true, isRunning: true, isRepeated, isAhead, maxWaitMs, bytes: 0 };
     this.#reads.set(key, read);
     this.#hold(read, limits.maxBytes);
     this.#running++;
@@ -122,6 +127,7 @@ export class RemoteReads {
       Object.assign(read, outcome, { isRunning: false });
       if (this.#reads.get(key) !== read) return;
       this.#hold(read, read.result?.sizeInBytes ?? 0);
+      if (read.result !== undefined) this.#remember(key);
       if (read.isAhead && read.result === undefined) this.#drop(key);
       else read.expiry = this.#ports.clock.after(KEPT_MS, () => this.#drop(key));
       source.readEnded();
@@ -131,6 +137,11 @@ export class RemoteReads {
       (failure) => end({ failure }),
     );
     return read;
+  }
+
+  #remember(key: string): void {
+    this.#past.add(key);
+    if (this.#past.size > REMEMBERED_READS) this.#past.delete(this.#past.values().next().value!);
   }
 
   #hold(read: Read, bytes: number): void {

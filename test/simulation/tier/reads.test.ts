@@ -1,8 +1,11 @@
 /** Readers get records from the store as they get local ones. */
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { reassign } from '../../../src/client/admin/replicas.ts';
+import { Cluster } from '../../../src/client/cluster.ts';
+import { Fetcher } from '../../../src/client/fetch.ts';
 import { EARLIEST } from '../../../src/client/offsets.ts';
+import { ConnectionError } from '../../../src/net/client-socket.ts';
 import * as api from '../../support/apis.ts';
 import { MINUTE_MS, TieredCluster, TOPIC } from './tiered-cluster.ts';
 
@@ -54,6 +57,17 @@ it('a slow store delays no new records, and its answer reaches a later fetch', a
   expect(await world.metric('remotefetchrequests_total')).toBe(1);
 });
 
+it('a consumer that fetches seldom gets old records, although another partition always has new ones', async () => {
+  const world = await TieredCluster.start({ partitions: 2 });
+  await world.write(5);
+  await world.write(1, { partition: 1 });
+  await world.tiered();
+  const counts = async () => (await world.fetch([0, 0])).map(({ values }) => values.length);
+  expect(await counts()).toEqual([0, 1]);
+  await world.run(MINUTE_MS);
+  expect(await counts()).toEqual([4, 1]);
+});
+
 it('a reader inside the broker does not take a slow store for the end of the partition', async () => {
   const world = await TieredCluster.start();
   await world.write(5);
@@ -61,6 +75,23 @@ it('a reader inside the broker does not take a slow store for the end of the par
   world.store.faults.latencyMs = 1000;
   const partitions = [{ topic: TOPIC, partition: 0, offset: 0 }];
   const [fetched] = await world.within(world.leader().broker.localClient().fetch({ partitions }));
+  expect(fetched!.messages.map(({ offset }) => offset)).toEqual([0, 1, 2, 3]);
+});
+
+it('nor does it if the leader ends while the store is slow', async () => {
+  const world = await TieredCluster.start();
+  await world.write(5);
+  await world.tiered();
+  world.store.faults.latencyMs = 1000;
+  const original = Cluster.prototype.toLeader;
+  const spy = vi.spyOn(Cluster.prototype, 'toLeader').mockImplementation(function (this: Cluster, ...request) {
+    if (request[2][0].name !== 'ListOffsetsRequest') return original.apply(this, request);
+    spy.mockRestore();
+    return Promise.reject(new ConnectionError('planted'));
+  });
+  onTestFinished(() => spy.mockRestore());
+  const partitions = [{ topic: TOPIC, partition: 0, offset: 0 }];
+  const [fetched] = await world.within(new Fetcher(world.client).fetch({ partitions }));
   expect(fetched!.messages.map(({ offset }) => offset)).toEqual([0, 1, 2, 3]);
 });
 
