@@ -29,7 +29,7 @@ export function logDirFindings(dirs: readonly LogDirSpace[]): Finding[] {
         text: `the disk of ${path} on broker ${broker} is nearly full: new messages are refused, now or soon`,
         advice:
           'Delete topics (samsa topic delete) or records, shorten retention.ms, or enlarge the disk. Writes then go on by ' +
-          'themselves.',
+          'themselves. For tiered topics, shorten local.retention.ms instead, and check that their uploads work.',
       },
     ];
   });

@@ -208,7 +208,7 @@ export class DiskRoom {
       { directory: this.directory },
       `the disk of ${this.directory} is nearly full (${reason}): the broker serves reads, but refuses new records with ` +
         'KAFKA_STORAGE_ERROR; delete topics or records, shorten their retention, or enlarge the disk; writes then go on by ' +
-        'themselves',
+        'themselves; for tiered topics, shorten the local retention instead, and check that their uploads work',
     );
     this.#changed();
   }
