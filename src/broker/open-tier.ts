@@ -1,6 +1,6 @@
 /** Connects tiered storage with the other parts of the broker. Its code is loaded only if the broker has a store. */
 import { ConfigError } from '../config/config-error.ts';
-import { TIER_REPORT } from '../config/tier-report.ts';
+import { MOST_FAILING_TOPICS, TIER_REPORT, type TierReport } from '../config/tier-report.ts';
 import { hasRemoteStorage, REMOTE_METADATA_TOPIC } from '../config/tiered-storage.ts';
 import { ConfigResource, configResource, type MetadataDelta } from '../metadata/image/image.ts';
 import type { MetadataNode } from '../metadata/metadata-node.ts';
@@ -25,7 +25,13 @@ const loadTier: TierFactory = async (options) => (await import('../tier/tier.ts'
 /** Null without a store. Rejects with a `ConfigError` for invalid settings. */
 export async function openTier(ports: BrokerPorts, neighbours: Neighbours, make = loadTier): Promise<Tier | null> {
   const { config, view, fs, clock, random, loggers, buffers } = ports;
-  if (!hasRemoteStorage(config)) return null;
+  if (!hasRemoteStorage(config)) {
+    const startMs = clock.monotonic();
+    view.report(TIER_REPORT, () =>
+      JSON.stringify(reportWithoutStore(neighbours.replicas, clock.monotonic() - startMs)),
+    );
+    return null;
+  }
   const { metadata, channel, brokerClient, topics, ...parts } = neighbours;
   const tier = await make({
     ...parts,
@@ -53,6 +59,14 @@ export async function openTier(ports: BrokerPorts, neighbours: Neighbours, make 
 const NO_STORE =
   'some topics are tiered, but this broker has no remote storage, so it neither serves their old records nor deletes ' +
   'their local ones: set samsa.remote.storage, and restart it';
+
+function reportWithoutStore(replicas: Pick<ReplicaManager, 'all'>, sinceMs: number): TierReport | null {
+  const tiered = [...replicas.all()].filter(({ log }) => log.config.tiering !== null);
+  if (tiered.length === 0) return null;
+  const topics = [...new Set(tiered.map(({ topicPartition }) => topicPartition.topic))].slice(0, MOST_FAILING_TOPICS);
+  const failure = { partitions: tiered.length, topics, sinceMs, reason: NO_STORE, waitingBytes: 0 };
+  return { remoteBytes: [], failure };
+}
 
 /** Informs the tier of a change of the metadata. A broker without a store logs an error for the topics that need one. */
 export function followMetadata(tier: Tier | null, delta: MetadataDelta, { view, loggers }: BrokerPorts): void {

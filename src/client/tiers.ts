@@ -16,7 +16,7 @@ export interface TopicTiers {
   /** The size of the leaders' logs on their disks. */
   readonly localBytes: number | null;
   readonly remoteBytes: number | null;
-  /** Why uploads or deletions fail. Null if none does. */
+  /** Why uploads, reads or deletions fail. Null if none does. */
   readonly failure: string | null;
   readonly partitions: readonly {
     readonly partition: number;
@@ -62,17 +62,20 @@ export async function tierFindings(cluster: Cluster, brokers: Iterable<number>):
 }
 
 function findingOf(broker: number, { partitions, topics, sinceMs, waitingBytes, reason }: TierFailure): Finding {
+  const effect =
+    waitingBytes === 0
+      ? `${count(partitions, 'partition')} cannot use it`
+      : `${Math.ceil(waitingBytes / 1e6)} MB of ${count(partitions, 'partition')} wait for their upload, and stay on its disk`;
   return {
     status: sinceMs < PROBLEM_AFTER_MS ? 'warning' : 'problem',
-    text:
-      `remote storage has failed on broker ${broker} for ${count(Math.ceil(sinceMs / 1000), 'second')}: ` +
-      `${Math.ceil(waitingBytes / 1e6)} MB of ${count(partitions, 'partition')} wait for their upload, and stay on its disk`,
+    text: `remote storage has failed on broker ${broker} for ${count(Math.ceil(sinceMs / 1000), 'second')}: ${effect}`,
     advice: `The last error: ${reason}. The broker tries again by itself.`,
     topics,
   };
 }
 
-function tierReports(cluster: Cluster, brokers: Iterable<number>) {
+/** The report is null for Apache Kafka, and for a broker that does not answer. */
+export function tierReports(cluster: Cluster, brokers: Iterable<number>) {
   return fromBrokers(cluster, { patienceMs: PATIENCE_MS, brokers }, async (_, id) => {
     const report = id < 0 ? null : await reported(cluster, id, TIER_REPORT);
     return isTierReport(report) ? report : null;

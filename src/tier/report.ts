@@ -1,11 +1,10 @@
 /** The state of a broker's tiered partitions for `samsa doctor`, `samsa topic describe` and the console. */
-import type { TierFailure, TierReport } from '../config/tier-report.ts';
+import { MOST_FAILING_TOPICS, type TierFailure, type TierReport } from '../config/tier-report.ts';
 import type { TieredPartition } from './partitions/tiered-partition.ts';
 import { StoreError } from './stores/store.ts';
 
-/** Together these keep a report below the 32 KB of a string in Kafka's protocol. */
+/** With the limit for topics, these keep a report below the 32 KB of a string in Kafka's protocol. */
 const MOST_SIZES_CHARS = 20_000;
-const MOST_FAILING_TOPICS = 20;
 const MOST_REASON_CHARS = 1000;
 
 /**
@@ -23,7 +22,7 @@ export function tierReport(
   for (const each of all) {
     const { id, partition } = each.remote;
     if (partition.isLeader) sizes.set(id.topic, (sizes.get(id.topic) ?? 0) + each.status().remoteBytes);
-    if (each.failure?.error instanceof StoreError) failing.add(each);
+    if (each.failure?.error instanceof StoreError || each.remote.failure !== undefined) failing.add(each);
   }
   let chars = 0;
   const remoteBytes = [...sizes]
@@ -36,7 +35,9 @@ export function tierReport(
 }
 
 function failureOf(failing: readonly TieredPartition[], nowMs: number): TierFailure | null {
-  const [oldest] = failing.flatMap(({ failure }) => failure ?? []).sort((a, b) => a.sinceMs - b.sinceMs);
+  const [oldest] = failing
+    .flatMap(({ failure, remote }) => failure ?? remote.failure ?? [])
+    .sort((a, b) => a.sinceMs - b.sinceMs);
   if (oldest === undefined) return null;
   const { error, sinceMs } = oldest;
   return {

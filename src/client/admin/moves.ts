@@ -7,6 +7,7 @@ import { sizesIn } from '../health/cluster-health.ts';
 import { askForLogDirs } from '../health/log-dir-health.ts';
 import { isNearlyFull } from '../log-dirs.ts';
 import { partitionName } from '../offsets.ts';
+import { tierReports } from '../tiers.ts';
 import { removeMoveThrottles, throttleMoves } from './move-throttle.ts';
 import { electLeaders } from './partitions.ts';
 import { alterReassignments, listReassignments } from './replicas.ts';
@@ -62,9 +63,9 @@ type PartitionNow = TopicMetadata['partitions'][number];
 
 /**
  * Resolves when the partitions have their new replicas and leaders. A move that is in progress already is continued. It drops a
- * move if the partition has changed since the plan, or if a broker is down or full, and rejects with a `DroppedMovesError` after
- * the other moves. After an abort or another failure it cancels its reassignments, and rejects. It removes the throttles in any
- * case.
+ * move if the partition has changed since the plan, or if a broker is down, full or without its remote storage, and rejects with a
+ * `DroppedMovesError` after the other moves. After an abort or another failure it cancels its reassignments, and rejects. It
+ * removes the throttles in any case.
  */
 export async function carryOut(cluster: Cluster, moves: readonly Transfer[], options: MoveOptions): Promise<void> {
   const { bytesPerSecond, sparesOthers, mayResize, signal, onProgress } = options;
@@ -243,7 +244,7 @@ async function inspect(cluster: Cluster, moves: readonly Transfer[]) {
   // A broker that hangs would hold up all later requests on its connection.
   const apart = cluster.apart();
   const asked = askForLogDirs(apart, receivers, { patienceMs: INSPECT_MS, withSizes: true });
-  const { logDirs } = await asked.finally(() => apart.close());
+  const [{ logDirs }, tiers] = await Promise.all([asked, tierReports(apart, receivers)]).finally(() => apart.close());
   const sizes = new Map([...logDirs].map(([id, dirs]) => [id, sizesIn(dirs)]));
   const full = new Map([...logDirs].map(([id, dirs]) => [id, sizesIn(dirs.filter(isNearlyFull))]));
   let copiedBytes = 0;
@@ -257,6 +258,12 @@ async function inspect(cluster: Cluster, moves: readonly Transfer[]) {
     if (filled !== undefined) return [{ move, why: `the disk of broker ${filled} is full`, isFinal: true }];
     const down = added.find((id) => !isLive(id) || now?.offlineReplicas.includes(id));
     if (down !== undefined) return [{ move, why: `broker ${down} is down`, isFinal: false }];
+    for (const { id, report } of tiers) {
+      // A new replica of a tiered partition stays empty until it has read the store.
+      const isEmpty = added.includes(id) && (sizes.get(id)?.get(name) ?? 0) === 0;
+      if (!isEmpty || report?.failure?.topics.includes(move.topic) !== true) continue;
+      return [{ move, why: `remote storage fails on broker ${id}: ${report.failure.reason}`, isFinal: false }];
+    }
     return now?.leaderId === -1 ? [{ move, why: 'it has no leader', isFinal: false }] : [];
   });
   return { copiedBytes, hindered };

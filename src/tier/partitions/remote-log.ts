@@ -9,8 +9,18 @@ import type { Partition } from '../../replication/partition.ts';
 import type { RemoteSegment, TopicIdPartition } from '../metadata/records.ts';
 import { TierCounts, type TierPorts } from '../ports.ts';
 import type { ReadSource } from '../remote-reads.ts';
+import { StoreError } from '../stores/store.ts';
 import { Lineage } from './lineage.ts';
 import { StoredSegment } from './stored-segment.ts';
+
+/** A failed read is no longer reported if nobody has tried again for so long. */
+const FAILURE_KEPT_MS = 60_000;
+
+/** The last error, and since when there are errors, on the monotonic clock. */
+export interface Failure {
+  readonly error: unknown;
+  readonly sinceMs: number;
+}
 
 export class RemoteLog implements RemotePart, ReadSource {
   readonly partition: Partition;
@@ -18,6 +28,7 @@ export class RemoteLog implements RemotePart, ReadSource {
   readonly counts = new TierCounts();
   readonly readEnded: () => void;
   readonly #ports: TierPorts;
+  #failure: (Failure & { readonly lastMs: number }) | undefined;
   #known: { readonly of: readonly unknown[]; readonly lineage: Lineage } | undefined;
 
   /** @param readEnded informs the fetches that wait for the partition */
@@ -50,6 +61,25 @@ export class RemoteLog implements RemotePart, ReadSource {
   copiedUntil(from: number): number {
     // While the metadata is read for the first time, it shows segments that have long been deleted.
     return this.#isLoaded ? this.lineage.copiedUntil(from, this.partition.log.logEndOffset) : from;
+  }
+
+  /** Why the store fails for readers, or for a new replica. */
+  get failure(): Failure | undefined {
+    const isOld = this.#ports.clock.monotonic() - (this.#failure?.lastMs ?? 0) > FAILURE_KEPT_MS;
+    return isOld ? undefined : this.#failure;
+  }
+
+  async #noteFailure<T>(reading: Promise<T>): Promise<T> {
+    try {
+      const result = await reading;
+      this.#failure = undefined;
+      return result;
+    } catch (thrown) {
+      const error = thrown instanceof KafkaError ? thrown.cause : thrown;
+      const lastMs = this.#ports.clock.monotonic();
+      if (error instanceof StoreError) this.#failure = { error, lastMs, sinceMs: this.failure?.sinceMs ?? lastMs };
+      throw thrown;
+    }
   }
 
   get readKey(): string {
@@ -98,7 +128,7 @@ export class RemoteLog implements RemotePart, ReadSource {
     this.#checkLoaded();
     this.#checkStored(from);
     this.counts.fetchRequests++;
-    const data = await this.#read(from, limits).catch((err) => {
+    const data = await this.#noteFailure(this.#read(from, limits)).catch((err) => {
       this.counts.fetchErrors++;
       this.#ports.warn('read', { err, partition: this.partition.name }, 'a read from remote storage failed');
       throw err;
@@ -149,7 +179,8 @@ export class RemoteLog implements RemotePart, ReadSource {
     this.counts.buildStateRequests++;
     try {
       await this.#ports.metadata.catchUp(this.id);
-      return await this.#startBehind(await this.#lastSegmentBefore(leader), leader.logStartOffset);
+      const segment = await this.#lastSegmentBefore(leader);
+      return await this.#noteFailure(this.#startBehind(segment, leader.logStartOffset));
     } catch (error) {
       this.counts.buildStateErrors++;
       throw error;

@@ -6,7 +6,7 @@ import type { Partition } from '../../replication/partition.ts';
 import type { TierPorts } from '../ports.ts';
 import { Rounds } from '../rounds.ts';
 import { Copier } from './copier.ts';
-import { RemoteLog } from './remote-log.ts';
+import { type Failure, RemoteLog } from './remote-log.ts';
 import { retainedFrom, unneededSegments } from './remote-retention.ts';
 
 /** So that copies go on while a large part of a log is deleted. */
@@ -26,8 +26,8 @@ export interface TierStatus {
 
 export class TieredPartition {
   readonly remote: RemoteLog;
-  /** Why the last round failed, and since when rounds fail, on the monotonic clock. */
-  failure: { readonly error: unknown; readonly sinceMs: number } | undefined;
+  /** Why rounds fail. */
+  failure: Failure | undefined;
   readonly #partition: Partition;
   readonly #ports: TierPorts;
   readonly #copier: Copier;

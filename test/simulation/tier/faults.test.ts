@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import { EARLIEST } from '../../../src/client/offsets.ts';
+import { tierFindings } from '../../../src/client/tiers.ts';
 import type { StoreFaults } from '../../../src/tier/stores/simulated-store.ts';
 import * as api from '../../support/apis.ts';
 import { MINUTE_MS, TIER_SETTINGS, TieredCluster, TOPIC } from './tiered-cluster.ts';
@@ -115,6 +116,19 @@ describe('the objects of a deleted topic are deleted', () => {
   });
 });
 
+it('failed reads are reported until one succeeds', async () => {
+  const world = await TieredCluster.start();
+  await world.write(5);
+  await world.tiered();
+  const findings = () => world.within(tierFindings(world.client, [1]));
+  world.store.faults.lostBefore = 1;
+  expect((await world.fetch([0]))[0]!.errorCode).toBe(ErrorCode.KAFKA_STORAGE_ERROR);
+  expect(await findings()).toMatchObject([{ text: expect.stringContaining('1 partition cannot use it') }]);
+  world.store.heal();
+  expect(await world.readAll()).toEqual(world.written[0]);
+  expect(await findings()).toEqual([]);
+});
+
 it('a broker without a store says so, serves its local records, and deletes none of them', async () => {
   const first = await TieredCluster.start();
   await first.write(5);
@@ -132,6 +146,9 @@ it('a broker without a store says so, serves its local records, and deletes none
   const without = await restarted(first, 2, { 'log.retention.ms': '1' });
   await without.run(MINUTE_MS);
   expect(without.leader().broker.problems()).toEqual([expect.stringContaining('set samsa.remote.storage')]);
+  expect(await without.within(tierFindings(without.client, [1]))).toMatchObject([
+    { advice: expect.stringContaining('set samsa.remote.storage'), topics: [TOPIC] },
+  ]);
   expect([await without.offset(EARLIEST), without.log().localStartOffset]).toEqual([0, 4]);
   expect((await without.fetch([0]))[0]!.errorCode).toBe(ErrorCode.REPLICA_NOT_AVAILABLE);
   expect((await without.fetch([4]))[0]!.values).not.toEqual([]);

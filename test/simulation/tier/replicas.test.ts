@@ -3,6 +3,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import { buildEndTxnMarker } from '../../../protocol/records/control.ts';
+import { carryOut } from '../../../src/client/admin/moves.ts';
 import { electLeaders } from '../../../src/client/admin/partitions.ts';
 import { reassign } from '../../../src/client/admin/replicas.ts';
 import { Tier } from '../../../src/tier/tier.ts';
@@ -78,6 +79,19 @@ it('a new replica goes on after an election in the topic for remote metadata', a
   expect(world.registration().isr).toEqual([1]);
   isFenced = false;
   await world.until('the new replica is in sync', () => world.registration().isr.length === 2, 10_000);
+});
+
+it('a move to a broker that cannot read the store is given up, with the reason', async () => {
+  const world = await TieredCluster.start({ brokers: 2 });
+  await moveTo(world, [1]);
+  await world.write(5);
+  await world.tiered();
+  world.store.faults.lostBefore = 1;
+  const move = { ...PARTITION, from: [1], to: [2], bytes: 1000 };
+  const options = { bytesPerSecond: 1e9, signal: new AbortController().signal, onProgress: () => {} };
+  await expect(world.within(carryOut(world.client, [move], options))).rejects.toThrow(
+    'orders-0 was not moved: remote storage fails on broker 2: the connection',
+  );
 });
 
 it('an unfinished copy is replaced although the new leader has its records in the active segment', async () => {
