@@ -154,8 +154,7 @@ async function scenarios({ s3, broker, java, pinger, raw }) {
     `went from ${alone[producer].toFixed(1)} to ${besideBroker[producer].toFixed(1)} ms, and to ` +
     `${besideStore[producer].toFixed(1)} ms while the store was read without the broker`;
   judge(`the p99 of a producer with Kafka's defaults ${p99('usual')}`, besideBroker.usual <= 2 * alone.usual);
-  // Not judged: it is more than doubled, as docs/tiered-storage.md says.
-  console.log(`# the p99 of a producer with linger.ms=0 ${p99('eager')}`);
+  judge(`the p99 of a producer with linger.ms=0 ${p99('eager')}`, besideBroker.eager <= 2 * alone.eager);
 
   await step('the objects go with their topic, and the log has no secret', async () => {
     await raw.request('DeleteTopics', 5, { topicNames: ['archive'], timeoutMs: 30_000 });
