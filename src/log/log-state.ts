@@ -17,6 +17,7 @@ import type { LogConfig } from './log-config.ts';
 import type { LoadedLog } from './log-loader.ts';
 import type { LogOptions } from './log-options.ts';
 import { PartitionMetadataFile } from './partition-metadata-file.ts';
+import { copyDamaged } from './recovery/damage.ts';
 import type { RemotePart } from './remote-part.ts';
 import { Segment } from './segments/segment.ts';
 import type { LogStorage } from './segments/segment-files.ts';
@@ -218,6 +219,11 @@ export class LogState {
       if ((offsetOfKept(name, '.damaged') ?? -1) >= offset) await fs.remove(`${directory}/${name}`);
     }
     if (this.damagedFrom >= offset) this.damagedFrom = undefined;
+  }
+
+  async inheritDamage({ damagedFrom, storage }: LogState): Promise<void> {
+    this.damagedFrom = damagedFrom;
+    if (damagedFrom !== undefined) await copyDamaged(storage, this.storage.directory);
   }
 
   /** Captures the producer state, and returns a function that writes it. Does nothing if it was written already. */

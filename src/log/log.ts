@@ -127,10 +127,7 @@ export class Log {
     return this.#state.truncations;
   }
 
-  /**
-   * The first records that were lost by damage of the disk. The log has an empty batch there. Undefined when there are none,
-   * also after a truncation below them.
-   */
+  /** The first records that damage of the disk has turned into an empty batch. Undefined after a truncation below. */
   get damagedFrom(): number | undefined {
     return this.#state.damagedFrom;
   }
@@ -401,10 +398,7 @@ export class Log {
     });
   }
 
-  /**
-   * Replaces this log with another one. Nothing is appended while `replace` runs, and waiting appends go to the log
-   * that it returns. If it rejects, nothing changes.
-   */
+  /** Appends wait while `replace` runs, and then go to the log that it returns. If it rejects, nothing changes. */
   async handOver(replace: () => Promise<Log>): Promise<void> {
     let failure: { readonly error: unknown } | undefined;
     await this.#alone('hand over', async () => {
@@ -416,6 +410,11 @@ export class Log {
       }
     });
     if (failure !== undefined) throw failure.error;
+  }
+
+  /** Makes this copy of a log know which records the log has lost, also after a restart. */
+  inheritDamage(log: Log): Promise<void> {
+    return this.#state.inheritDamage(log.#state);
   }
 
   /**

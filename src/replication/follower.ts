@@ -3,7 +3,7 @@
  * `nextFetch` to the leader and passes the answer to `take`. Corresponds to Kafka's `ReplicaFetcherThread` for one
  * partition.
  */
-import { batches } from '../../protocol/records/batch.ts';
+import { startAtFirstBatch } from '../log/directories/log-copy.ts';
 import type { Log } from '../log/log.ts';
 import type { LocalStart } from '../log/remote-part.ts';
 
@@ -102,7 +102,7 @@ export class Follower {
       return;
     }
     if (records.length > 0 && !isOutdated) {
-      await this.#startAt(records);
+      await startAtFirstBatch(log, records);
       await log.appendAsFollower(records, this.leaderEpoch);
     }
     if (this.#isOver) return;
@@ -112,19 +112,6 @@ export class Follower {
     log.updateHighWatermark(highWatermark);
     log.incrementLogStartOffset(Math.min(logStartOffset, log.highWatermark));
     if (log.highWatermark !== before || log.logStartOffset !== startedAt) this.#onCommitted(before);
-  }
-
-  /**
-   * After DeleteRecords, the leader's log may start within a batch. An empty log has to start with the whole batch then,
-   * because a segment cannot contain offsets below its own.
-   */
-  async #startAt(records: Buffer): Promise<void> {
-    const { log } = this.#replica;
-    if (log.logStartOffset < log.logEndOffset) return;
-    const [first] = batches(records);
-    if (first !== undefined && first.baseOffset < log.logEndOffset && first.lastOffset >= log.logEndOffset) {
-      await log.truncateFullyAndStartAt(first.baseOffset);
-    }
   }
 
   /**

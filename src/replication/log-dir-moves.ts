@@ -3,10 +3,10 @@
  * `ReplicaAlterLogDirsThread`.
  */
 import type { TopicPartition } from '../log/directories/file-names.ts';
-import { LogCopy } from '../log/directories/log-copy.ts';
+import { CopyOutdated, LogCopy } from '../log/directories/log-copy.ts';
 import type { LogManager } from '../log/directories/log-manager.ts';
 import { Throttle } from '../log/throttle.ts';
-import type { Clock } from '../platform/clock.ts';
+import { type Clock, sleep } from '../platform/clock.ts';
 import type { Logger } from '../platform/logging/logger.ts';
 import type { ReplicaManager } from './replica-manager.ts';
 
@@ -99,6 +99,7 @@ export class LogDirMoves {
         },
       });
     } catch (err) {
+      if (err instanceof CopyOutdated) return this.#move(tp, signal);
       if (err instanceof MoveAborted || logs.get(tp) === undefined) return;
       logger.error(
         { err, log: nameOf(tp) },
@@ -110,25 +111,13 @@ export class LogDirMoves {
   /** Moves take turns with the common rate, one second's worth at a time, because the rate may change. */
   async #spend(bytes: number, signal: AbortSignal): Promise<void> {
     let left = bytes;
-    while (left > 0 && !signal.aborted) {
+    while (left > 0) {
       const bytesPerSecond = Math.max(this.#options.maxBytesPerSecond(), 1);
       const some = Math.min(left, bytesPerSecond);
       left -= some;
       const waitMs = this.#throttle.spend(some, bytesPerSecond);
-      if (waitMs > 0) await this.#wait(waitMs, signal);
+      if (waitMs > 0) await sleep(this.#options.clock, waitMs, signal);
     }
-  }
-
-  #wait(waitMs: number, signal: AbortSignal): Promise<void> {
-    return new Promise((resolve) => {
-      const timer = this.#options.clock.after(waitMs, wake);
-      signal.addEventListener('abort', wake);
-      function wake(): void {
-        timer.cancel();
-        signal.removeEventListener('abort', wake);
-        resolve();
-      }
-    });
   }
 }
 

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { LogManager } from '../../src/log/directories/log-manager.ts';
 import type { Log } from '../../src/log/log.ts';
 import { defaultLogConfig } from '../../src/log/log-config.ts';
@@ -59,6 +59,12 @@ class Lives {
         this.onAssign();
       },
     });
+  }
+
+  /** The process is killed, and starts again. */
+  async crash(): Promise<void> {
+    this.fs.kill();
+    await this.begin();
   }
 
   get log(): Log {
@@ -236,6 +242,85 @@ describe('a move to another log dir', () => {
     expect([lives.log.directory, lives.log.logStartOffset]).toEqual(['/b/orders-0', 3]);
     expect(lives.log.config.retentionMs).toBe(123);
     expect(String(await lives.fs.readFile('/b/cleaner-offset-checkpoint'))).toContain('\norders 0 0\n');
+    await lives.logs.close();
+  });
+
+  it('keeps a first batch that DeleteRecords has cut, also after a crash', async () => {
+    const lives = new Lives(false, 1);
+    await lives.begin();
+    const log = await lives.logs.getOrCreate(ORDERS, TOPIC_ID, IDS.get('/a'));
+    await append(log, batch(['a', 'b', 'c', 'd']));
+    log.updateHighWatermark(4);
+    log.incrementLogStartOffset(2);
+    await lives.moves.begin(ORDERS, '/b');
+    await lives.moved();
+    await lives.moves.stop();
+    expect([lives.log.directory, lives.log.logStartOffset]).toEqual(['/b/orders-0', 2]);
+    await lives.crash();
+    expect(await readAll(lives.log, 2)).toEqual([
+      [2, 'c'],
+      [3, 'd'],
+    ]);
+    await lives.logs.close();
+  });
+
+  it('knows the records that damage has taken, so that they are still repaired', async () => {
+    const lives = new Lives(false, 1);
+    await lives.begin();
+    const log = await lives.logs.getOrCreate(ORDERS, TOPIC_ID, IDS.get('/a'));
+    for (const value of ['first', 'second', 'third']) await append(log, batch([value]));
+    const path = `/a/orders-0/${'0'.repeat(20)}.log`;
+    const bytes = await lives.fs.readFile(path);
+    bytes.write('wrong', bytes.indexOf('second'));
+    await lives.fs.writeFile(path, bytes);
+    await lives.crash();
+    expect(lives.log.damagedFrom).toBe(1);
+    await lives.moves.begin(ORDERS, '/b');
+    await lives.moved();
+    await lives.moves.stop();
+    expect([lives.log.directory, lives.log.damagedFrom]).toEqual(['/b/orders-0', 1]);
+    await lives.logs.close();
+    await lives.begin();
+    expect(lives.log.damagedFrom).toBe(1);
+    expect(String(await lives.fs.readFile(`/b/orders-0/${'1'.padStart(20, '0')}.log.damaged`))).toContain('wrong');
+    await lives.logs.close();
+  });
+
+  it('does not put a copy in place that differs from its log, although the metadata names its dir', async () => {
+    const lives = new Lives(false, 1);
+    const { log, acknowledged } = await beginSlowly(lives);
+    await lives.moves.stop();
+    await log.truncateTo(2);
+    await append(log, batch(['new']), 'client', 1);
+    await lives.logs.close();
+    lives.assigned = IDS.get('/b');
+    await lives.begin();
+    expect(await valuesOf(lives.log)).toEqual([...acknowledged.slice(0, 2), 'new']);
+    await lives.logs.close();
+  });
+
+  it('lets appends through while it starts again after a truncation just before the swap', async () => {
+    const lives = new Lives(false, 1);
+    await lives.begin();
+    const log = await lives.logs.getOrCreate(ORDERS, TOPIC_ID, IDS.get('/a'));
+    await write(log, [], 5);
+    const { futures } = lives.logs;
+    let appended: Promise<unknown> | undefined;
+    vi.spyOn(futures, 'swap').mockImplementationOnce(async (...what) => {
+      await log.truncateTo(2);
+      lives.bytesPerSecond = 1;
+      const swapped = futures.swap(...what);
+      appended = append(log, batch(['new']), 'client', 1);
+      return swapped;
+    });
+    await lives.moves.begin(ORDERS, '/b');
+    while (appended === undefined) await turn();
+    await appended;
+    expect(lives.log).toBe(log);
+    lives.bytesPerSecond = Number.POSITIVE_INFINITY;
+    for (; futures.get(ORDERS) !== undefined; await turn()) lives.clock.advance(1000);
+    await lives.moves.stop();
+    expect(await valuesOf(lives.log)).toEqual(['v0', 'v1', 'new']);
     await lives.logs.close();
   });
 

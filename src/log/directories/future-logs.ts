@@ -145,7 +145,7 @@ export class FutureLogs {
     this.#held.set(name, held);
     if (current === undefined) {
       await this.#putInPlace(undefined, held);
-    } else if (isAssigned && held.log.logEndOffset >= current.log.logEndOffset) {
+    } else if (isAssigned && contains(held.log, current.log)) {
       await current.log.handOver(async () => {
         await this.#putInPlace(current, held);
         return held.log;
@@ -173,6 +173,7 @@ export class FutureLogs {
       await catchUp();
       const { log, home } = held;
       copyState(current.log, log);
+      await log.inheritDamage(current.log);
       await log.flush();
       try {
         if (home.id !== undefined) await assign(home.id);
@@ -235,6 +236,11 @@ function copyState(from: Log, to: Log): void {
   to.updateHighWatermark(from.highWatermark);
   to.incrementLogStartOffset(from.logStartOffset);
   to.tiered.remote = from.tiered.remote;
+}
+
+/** Whether a copy has all records of its log. It has more if the log has lost its end in a power failure. */
+function contains(copy: Log, log: Log): boolean {
+  return Math.min(commonEnd(log, copy), copy.logEndOffset) >= log.logEndOffset;
 }
 
 /** The offset up to which a copy has the records of its log. 0 if the log does not know the copy's last epoch. */

@@ -8,7 +8,7 @@ import { BATCH_HEADER_BYTES, BatchView, frameFault, LOG_OVERHEAD_BYTES } from '.
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import type { File, FileSystem } from '../../platform/files/file-system.ts';
 import { batchFault } from '../appends/batch-fault.ts';
-import { type KeptSuffix, segmentFileName } from '../directories/file-names.ts';
+import { type KeptSuffix, offsetOfKept, segmentFileName } from '../directories/file-names.ts';
 import type { Segment } from '../segments/segment.ts';
 import type { LogStorage } from '../segments/segment-files.ts';
 import { nextValidBatch } from './next-valid-batch.ts';
@@ -143,6 +143,18 @@ export async function keepBytes(
     segment.use((source) => copy(source, target, { from: position, to: end, at: 0 })),
   );
   return path;
+}
+
+/** Copies the `.damaged` files, by which a start knows that records are missing, to the directory of a log's copy. */
+export async function copyDamaged({ fs, directory }: LogStorage, toDirectory: string): Promise<void> {
+  for (const { name } of await fs.list(directory)) {
+    if (offsetOfKept(name, '.damaged') === undefined) continue;
+    const source = await fs.open(`${directory}/${name}`, { readOnly: true });
+    await writing(fs, `${toDirectory}/${name}`, async (target) =>
+      copy(source, target, { from: 0, to: await source.size(), at: 0 }),
+    ).finally(() => source.close());
+  }
+  await fs.syncDirectory(toDirectory);
 }
 
 function emptyBatch({ offset, nextOffset, leaderEpoch }: DamagedPart): Buffer[] {
