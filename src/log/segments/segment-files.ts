@@ -37,6 +37,7 @@ export class SegmentFiles {
   #suffix: TransientSuffix | '';
   #renamed: Promise<void> = Promise.resolve();
   #lastTurn: Promise<unknown> = Promise.resolve();
+  #isDeleted = false;
 
   constructor(storage: LogStorage, baseOffset: number, suffix: TransientSuffix | '') {
     this.storage = storage;
@@ -75,6 +76,7 @@ export class SegmentFiles {
   }
 
   remove(): Promise<void> {
+    this.#isDeleted = this.#suffix === '.deleted';
     const paths = SUFFIXES.map((file) => this.path(file));
     return this.inTurn(async () => {
       await Promise.all(paths.map((path) => this.storage.fs.remove(path)));
@@ -87,6 +89,8 @@ export class SegmentFiles {
       const renamed = this.#renamed;
       await renamed;
       await this.storage.moving;
+      // After another compaction, the names belong to other records.
+      if (this.#isDeleted) throw Object.assign(new Error(`${this.path('.log')} was deleted`), { code: 'ENOENT' });
       const { directory } = this.storage;
       try {
         return await go();
