@@ -407,8 +407,10 @@ export class Fetch extends SyncPromise<FetchReads> {
     }
     const maxBytes = Math.max(Math.min(wanted.maxBytes, bytesLeft), 0);
     const found = log.tiered.requireRemote().poll(wanted.fetchOffset, { maxBytes, minOneMessage, isolation });
-    if ('records' in found) return this.#took(standing, wanted, found, minOneMessage);
-    return { ...readOf(standing, NO_RECORDS, 0, 0), pending: found };
+    if (!('records' in found)) return { ...readOf(standing, NO_RECORDS, 0, 0), pending: found };
+    // A wait gives up the records, and these would have to come from the store again.
+    if (found.sizeInBytes > 0) this.#mayWait = false;
+    return this.#took(standing, wanted, found, minOneMessage);
   }
 
   /** Keeps the records until the answer was sent. */

@@ -11,7 +11,7 @@ import type { FetchMemory } from '../replication/fetch-memory.ts';
 
 /** How long a result waits for its reader. */
 const KEPT_MS = 10_000;
-/** How many keys of past reads are kept. */
+/** How many keys of expired reads are kept. */
 const REMEMBERED_READS = 4096;
 
 export interface RemoteReadsPorts {
@@ -45,8 +45,8 @@ interface Read extends PendingRead {
 export class RemoteReads {
   readonly #ports: RemoteReadsPorts;
   readonly #reads = new Map<string, Read>();
-  /** The keys of the last successful reads, the oldest first. */
-  readonly #past = new Set<string>();
+  /** The keys of the last results that no fetch took in time, the oldest first. */
+  readonly #expired = new Set<string>();
   #heldBytes = 0;
   #running = 0;
 
@@ -117,7 +117,7 @@ export class RemoteReads {
   #run(source: ReadSource, from: number, limits: ReadLimits, isAhead: boolean): Read {
     const key = keyOf(source, from, limits);
     const maxWaitMs = this.#ports.config().remoteFetchMaxWaitMs;
-    const isRepeated = this.#past.delete(key);
+    const isRepeated = this.#expired.delete(key);
     const read: Read = { hasBegun: true, isRunning: true, isRepeated, isAhead, maxWaitMs, bytes: 0 };
     this.#reads.set(key, read);
     this.#hold(read, limits.maxBytes);
@@ -127,9 +127,8 @@ export class RemoteReads {
       Object.assign(read, outcome, { isRunning: false });
       if (this.#reads.get(key) !== read) return;
       this.#hold(read, read.result?.sizeInBytes ?? 0);
-      if (read.result !== undefined) this.#remember(key);
       if (read.isAhead && read.result === undefined) this.#drop(key);
-      else read.expiry = this.#ports.clock.after(KEPT_MS, () => this.#drop(key));
+      else read.expiry = this.#ports.clock.after(KEPT_MS, () => this.#expire(key, read));
       source.readEnded();
     };
     source.read(from, { ...limits, minOneMessage: true }).then(
@@ -139,9 +138,11 @@ export class RemoteReads {
     return read;
   }
 
-  #remember(key: string): void {
-    this.#past.add(key);
-    if (this.#past.size > REMEMBERED_READS) this.#past.delete(this.#past.values().next().value!);
+  #expire(key: string, { result }: Read): void {
+    this.#drop(key);
+    if (result === undefined) return;
+    this.#expired.add(key);
+    if (this.#expired.size > REMEMBERED_READS) this.#expired.delete(this.#expired.values().next().value!);
   }
 
   #hold(read: Read, bytes: number): void {

@@ -68,6 +68,26 @@ it('a consumer that fetches seldom gets old records, although another partition 
   expect(await counts()).toEqual([4, 1]);
 });
 
+it('a second reader of the same old records does not wait for the store either', async () => {
+  const world = await TieredCluster.start({ partitions: 2 });
+  await world.write(5);
+  await world.write(1, { partition: 1 });
+  await world.tiered();
+  expect((await world.fetch([0]))[0]!.values).toHaveLength(4);
+  expect((await world.fetch([0, 0])).map(({ values }) => values.length)).toEqual([0, 1]);
+});
+
+it('a fetch that has old records does not give them up to wait for more bytes', async () => {
+  const world = await TieredCluster.start();
+  await world.write(5);
+  await world.tiered();
+  world.store.faults.latencyMs = 1000;
+  const fetch = async () => (await world.fetch([0], { maxWaitMs: 500, minBytes: 2 << 20 }))[0]!.values;
+  expect(await fetch()).toHaveLength(0);
+  await world.run(7000);
+  expect(await fetch()).toHaveLength(4);
+});
+
 it('a reader inside the broker does not take a slow store for the end of the partition', async () => {
   const world = await TieredCluster.start();
   await world.write(5);
