@@ -1,9 +1,8 @@
-import { isRetriable, KafkaError } from '../../protocol/errors.ts';
+import type { KafkaError } from '../../protocol/errors.ts';
 import { batches } from '../../protocol/records/batch.ts';
 import { fetchRequest, fetchResponse } from '../../protocol/schema/01-fetch.ts';
 import type { Decoded } from '../../protocol/schema/table.ts';
-import { ConnectionError } from '../net/client-socket.ts';
-import type { Cluster } from './cluster.ts';
+import { type Cluster, mayPass } from './cluster.ts';
 import { requestError, throwIfFailed } from './errors.ts';
 import { abortedFilter, type ConsumedMessage, readRecords } from './messages.ts';
 import {
@@ -104,8 +103,7 @@ export class Fetcher {
     if (behind.length === 0) return false;
     const { found, failure } = await listOffsetsOnce(this.#cluster, behind, EARLIEST_LOCAL);
     // The leader has changed or ended, and the next fetch reports that.
-    if (failure instanceof ConnectionError || (failure instanceof KafkaError && isRetriable(failure.error)))
-      return true;
+    if (mayPass(failure)) return true;
     return behind.some((each) => each.fetchOffset < (found.get(partitionName(each)) ?? -1));
   }
 

@@ -5,7 +5,7 @@ import { buildBatch } from '../../protocol/records/builder.ts';
 import type { Settings } from '../config/settings.ts';
 import type { ExcerptLimits } from '../log/excerpt.ts';
 import { ConfigResource, type MetadataImage, type TopicImage } from '../metadata/image/image.ts';
-import type { Clock } from '../platform/clock.ts';
+import { type Clock, sleep } from '../platform/clock.ts';
 import type { FetchPorts } from '../replication/fetch.ts';
 import type { Partition } from '../replication/partition.ts';
 import { readLogs } from './log-read.ts';
@@ -114,7 +114,7 @@ interface Originals {
   readonly nextOffset: number;
 }
 
-/** Waits for a disk or a store that fails. After the last attempt, the remaining letters have no key and value. */
+/** Waits for a disk or a store that fails. After the last attempt, the remaining letters from there have no key and value. */
 function awaitOriginals(
   { partition, signal }: DeadRecords,
   offset: number,
@@ -122,7 +122,8 @@ function awaitOriginals(
 ): Promise<Originals> {
   return repeat(() => readOriginals(partition, offset, ports), signal, ports.clock).catch((error) => {
     if (signal.aborted || !(error instanceof KafkaError)) throw error;
-    return { byOffset: new Map(), nextOffset: Number.POSITIVE_INFINITY };
+    const { localStartOffset } = partition.log;
+    return { byOffset: new Map(), nextOffset: offset < localStartOffset ? localStartOffset : Number.POSITIVE_INFINITY };
   });
 }
 
@@ -195,15 +196,7 @@ async function repeat<T>(work: () => Promise<T>, signal: AbortSignal, clock: Clo
     } catch (thrown) {
       const delayMs = RETRY_DELAYS_MS[attempt];
       if (delayMs === undefined || signal.aborted || !isRetriable(toKafkaError(thrown).error)) throw thrown;
-      await new Promise<void>((resolve) => {
-        const end = (): void => {
-          timer.cancel();
-          signal.removeEventListener('abort', end);
-          resolve();
-        };
-        const timer = clock.after(delayMs, end);
-        signal.addEventListener('abort', end);
-      });
+      await sleep(clock, delayMs, signal);
     }
   }
 }
