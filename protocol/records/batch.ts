@@ -310,9 +310,16 @@ export function records(batch: BatchView, options: RecordsOptions = {}): Generat
 }
 
 /** The bytes of the records of a batch of magic 2, decompressed. Throws as `records`. */
-export function recordBytes(batch: BatchView, maxBytes = DEFAULT_MAX_DECOMPRESSED_BYTES): Buffer {
+export function recordBytes(
+  batch: BatchView,
+  maxBytes = DEFAULT_MAX_DECOMPRESSED_BYTES,
+  allocate?: (bytes: number) => Buffer,
+): Buffer {
   const { buffer, start, sizeInBytes } = batch;
-  return decompress(batch.compression, buffer.subarray(start + BATCH_HEADER_BYTES, start + sizeInBytes), { maxBytes });
+  return decompress(batch.compression, buffer.subarray(start + BATCH_HEADER_BYTES, start + sizeInBytes), {
+    maxBytes,
+    allocate,
+  });
 }
 
 /** As `records`, for a batch of magic 2. `open` returns its `recordBytes`, and is called at the first record. */

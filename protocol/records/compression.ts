@@ -40,6 +40,8 @@ export interface DecompressOptions {
   readonly maxBytes?: number;
   /** The batch's magic. With magic 0, the header checksum of lz4 frames is ignored. */
   readonly magic?: number;
+  /** Provides the memory of the result, for codecs that can use it (lz4). Default: new memory. */
+  readonly allocate?: ((bytes: number) => Buffer) | undefined;
 }
 
 /**
@@ -78,7 +80,7 @@ export function decompress(type: CompressionType, data: Buffer, options: Decompr
     case 'snappy':
       return decompressSnappy(data, maxBytes);
     case 'lz4':
-      return decompressLz4(data, maxBytes, options.magic === 0);
+      return decompressLz4(data, maxBytes, options.magic === 0, options.allocate);
     case 'zstd':
       return decompressZstd(data, maxBytes);
   }

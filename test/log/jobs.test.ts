@@ -17,7 +17,7 @@ async function converted(sent: Buffer, compressionType: (typeof CODECS)[number],
   const config = { ...defaultLogConfig, compressionType, maxMessageBytes };
   const input = { records: sent, origin: 'client', config, nowMs: NOW, name: 'orders-0' } as const;
   const made = await executor.run(preparation.job, { input, maxBytes: 1e6 });
-  return Buffer.from(made!);
+  return made === 'unchanged' ? sent : Buffer.from(made!);
 }
 
 describe('the built worker', () => {
@@ -32,6 +32,14 @@ describe('the built worker', () => {
         expect([...records(made!)].map(({ value }) => String(value))).toEqual(sent);
       }
     }
+  });
+
+  it('sends a checked batch back only if it has corrected it', async () => {
+    const sent = batch(values('v', 50), { compression: 'lz4' });
+    expect(await converted(sent, 'lz4')).toBe(sent);
+    const right = Buffer.from(sent);
+    new BatchView(sent).setMaxTimestamp('CreateTime', NOW);
+    expect(await converted(sent, 'lz4')).toEqual(right);
   });
 
   it('answers with Kafka’s errors, and what they say of records', async () => {

@@ -1,10 +1,12 @@
 /** For shorter copies a loop is faster than a call into the engine. */
-const SHORT_LITERALS = 24;
-const SHORT_MATCH = 48;
+const LONG_COPY_BYTES = 256;
+/** A step of such a loop. It may copy up to seven bytes too many, which the next sequence overwrites. */
+const STEP_BYTES = 8;
 
 /**
  * Decompresses the LZ4 block `source[start, end)` into `target` at `written`. Matches may reach back to `window`.
- * Returns the end position in `target`, or −1 if the block is malformed or exceeds `limit`.
+ * Returns the end position in `target`, or −1 if the block is malformed or exceeds `limit`. Bytes between the two
+ * are arbitrary.
  */
 export function decompressLz4Block(
   source: Buffer,
@@ -15,6 +17,8 @@ export function decompressLz4Block(
   window: number,
   limit: number,
 ): number {
+  const sourceWords = new DataView(source.buffer, source.byteOffset, source.length);
+  const targetWords = new DataView(target.buffer, target.byteOffset, target.length);
   let at = start;
   let to = written;
   while (at < end) {
@@ -30,13 +34,13 @@ export function decompressLz4Block(
       }
     }
     if (literals > end - at || literals > limit - to) return -1;
-    if (literals < SHORT_LITERALS) {
-      for (const last = at + literals; at < last; ) target[to++] = source[at++]!;
+    if (literals < LONG_COPY_BYTES && literals + STEP_BYTES <= Math.min(end - at, limit - to)) {
+      copyWords(sourceWords, at, targetWords, to, literals);
     } else {
       source.copy(target, to, at, at + literals);
-      at += literals;
-      to += literals;
     }
+    at += literals;
+    to += literals;
     // The last sequence has no match.
     if (at === end) return to;
 
@@ -54,15 +58,29 @@ export function decompressLz4Block(
     }
     length += 4;
     if (distance === 0 || distance > to - window || length > limit - to) return -1;
-    let from = to - distance;
-    if (distance >= length && length > SHORT_MATCH) {
+    const from = to - distance;
+    if (distance >= length && length >= LONG_COPY_BYTES) {
       target.copyWithin(to, from, from + length);
-      to += length;
+    } else if (length + STEP_BYTES > limit - to) {
+      for (let i = 0; i < length; i++) target[to + i] = target[from + i]!;
+    } else if (distance >= 4) {
+      copyWords(targetWords, from, targetWords, to, length);
     } else {
-      // Copies byte by byte, since a match may overlap its own output.
-      for (const last = to + length; to < last; ) target[to++] = target[from++]!;
+      // The match repeats less than a word, so its first bytes are written one by one, and then repeated.
+      const period = distance === 3 ? 6 : 4;
+      for (let i = 0; i < period; i++) target[to + i] = target[from + i]!;
+      copyWords(targetWords, to, targetWords, to + period, length - period);
     }
+    to += length;
   }
   // The input ended after a match, but a block must end with literals.
   return -1;
+}
+
+/** Copies forwards, so a match may overlap its own output if it begins at least four bytes before. */
+function copyWords(source: DataView, from: number, target: DataView, to: number, bytes: number): void {
+  for (let i = 0; i < bytes; i += STEP_BYTES) {
+    target.setInt32(to + i, source.getInt32(from + i, true), true);
+    target.setInt32(to + i + 4, source.getInt32(from + i + 4, true), true);
+  }
 }

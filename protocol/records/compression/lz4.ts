@@ -69,9 +69,14 @@ function headerChecksum(frame: Buffer, start: number, end: number): number {
 }
 
 /** Reads one frame. As in Kafka, bytes after its end mark are ignored. */
-export function decompressLz4(data: Buffer, maxBytes: number, ignoreHeaderChecksum = false): Buffer {
+export function decompressLz4(
+  data: Buffer,
+  maxBytes: number,
+  ignoreHeaderChecksum = false,
+  allocate: (bytes: number) => Buffer = Buffer.allocUnsafe,
+): Buffer {
   const header = readHeader(data, ignoreHeaderChecksum);
-  const output = Buffer.allocUnsafe(Math.min(outputBound(data, header), maxBytes));
+  const output = allocate(Math.min(outputBound(data, header), maxBytes));
   let at = header.size;
   let written = 0;
   for (;;) {

@@ -16,11 +16,18 @@ export interface PreparationInput extends PrepareRules {
   readonly records: Uint8Array;
 }
 
-export const preparation = decompression('preparation', (input: PreparationInput, maxBytes): Uint8Array => {
+/** Nearly always the batches stay as they are. A copy of them would be garbage on the event loop. */
+type Prepared = Uint8Array | 'unchanged';
+
+export const preparation = decompression('preparation', (input: PreparationInput, maxBytes): Prepared => {
   const buffer = bufferOf(input.records);
   const found = allBatches(buffer);
   // A correction of the header would give a damaged batch a right checksum.
-  return found.every((batch) => batch.isValid()) ? prepare(buffer, found, input, maxBytes) : buffer;
+  if (!found.every((batch) => batch.isValid())) return 'unchanged';
+  const headers = found.map((batch) => Buffer.from(batch.bytes().subarray(0, BATCH_HEADER_BYTES)));
+  const prepared = prepare(buffer, found, input, maxBytes);
+  const isSame = found.every(({ start }, at) => headers[at]!.compare(buffer, start, start + headers[at]!.length) === 0);
+  return prepared === buffer && isSame ? 'unchanged' : prepared;
 });
 
 /**
@@ -65,7 +72,7 @@ export class Preparation {
       try {
         const made = tryHere(preparation, input);
         if (made !== undefined) {
-          this.#records = bufferOf(made);
+          this.#records = bufferOf(made === 'unchanged' ? input.records : made);
           return;
         }
       } catch (error) {
@@ -76,7 +83,7 @@ export class Preparation {
     const signal = getSignal();
     this.done = runElsewhere(preparation, input, executor, signal).then(
       (made) => {
-        this.#records = bufferOf(made);
+        this.#records = bufferOf(made === 'unchanged' ? input.records : made);
       },
       (error) => {
         if (!signal.aborted) this.#failure = failureOf(error, input.name);

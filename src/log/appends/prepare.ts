@@ -40,10 +40,24 @@ function prepareBatch(batch: BatchView, rules: PrepareRules, maxBytes: number | 
   if (work === 'nothing') return undefined;
   const isCompressed = batch.compression !== 'none';
   // An uncompressed batch is checked in place.
-  const body = isCompressed || work === 'convert' ? recordBytes(batch, maxBytes) : undefined;
+  const body =
+    isCompressed || work === 'convert'
+      ? recordBytes(batch, maxBytes, work === 'check' ? reused : undefined)
+      : undefined;
   if (body !== undefined) checkRecordSizes(batch, body, rules.config.maxDecompressedMessageBytes);
   if (rules.origin === 'client') checkRecords(batch, rules, body);
   return work === 'convert' ? convert(batch, body!, rules) : undefined;
+}
+
+let lastMemory: WeakRef<Buffer> | undefined;
+
+/** Memory for records that are only checked. New memory would take longer to get and to collect than the check takes. */
+function reused(bytes: number): Buffer {
+  const last = lastMemory?.deref();
+  if (last !== undefined && last.length >= bytes) return last.subarray(0, bytes);
+  const memory = Buffer.allocUnsafeSlow(bytes);
+  lastMemory = new WeakRef(memory);
+  return memory;
 }
 
 /** Markers are never changed, and a batch with the right codec keeps its compression level. */

@@ -19,7 +19,10 @@ import { lz4BlockChecksums, lz4Linked, text, zstdSeveral, zstdStream } from './f
 
 const require = createRequire(import.meta.url);
 const snappy: { compressSync(data: Buffer): Buffer } = require('snappy');
-const lz4: { compressSync(data: Buffer, dictionary?: Buffer): Buffer } = require('lz4-napi');
+const lz4: {
+  compressSync(data: Buffer, dictionary?: Buffer): Buffer;
+  compressFrameSync(data: Buffer): Buffer;
+} = require('lz4-napi');
 
 const CODECS = ['gzip', 'snappy', 'lz4', 'zstd'] as const;
 const ALL: readonly CompressionType[] = ['none', ...CODECS];
@@ -212,6 +215,18 @@ describe('lz4', () => {
       }),
       { numRuns: 60 },
     );
+  });
+
+  it('reads matches that overlap their own output, at every short distance', () => {
+    for (let period = 1; period < 12; period++) {
+      for (const length of [20, 21, 22, 23, 47, 300]) {
+        const bytes = Buffer.concat([
+          Buffer.alloc(length, 'abcdefghijkl'.slice(0, period)),
+          Buffer.from('mnopqrstuvwxyz'),
+        ]);
+        expectSame(decompress('lz4', lz4.compressFrameSync(bytes)), bytes);
+      }
+    }
   });
 
   it('never writes a block beyond its limit', () => {
