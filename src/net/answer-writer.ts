@@ -1,7 +1,7 @@
 /**
  * Writes answers to a socket. Parts in files are sent by the operating system without being read, if possible.
  * Otherwise they are read in pieces, each after the client has taken the previous one. So the first bytes leave early,
- * and an answer of 50 MB needs the memory of one piece.
+ * and an answer of 50 MB needs the memory of one piece. Large parts in memory take turns like regions.
  */
 import type { FileRegion, MessagePart } from '../../protocol/wire/message-part.ts';
 import type { BufferPool } from '../collections/buffer-pool.ts';
@@ -13,6 +13,8 @@ import type { Scheduler } from '../platform/scheduler.ts';
 
 /** What a connection is sent from files when it is its turn. More would not be faster, but small answers would wait longer. */
 const TURN_BYTES = 512 * 1024;
+/** The same for a large part in memory, which the system copies. Four megabytes would hold the event loop for 1.4 ms. */
+const COPIED_BYTES = 256 * 1024;
 /** The size of a piece that is read and written when the socket is full. Node reports when it was taken. */
 const NEXT_BYTES = 64 * 1024;
 
@@ -59,7 +61,7 @@ export class AnswerWriter {
   /** @param whenSent called when all was sent, or never will be */
   write(parts: readonly MessagePart[], whenSent?: () => void): void {
     const last = parts.length - 1;
-    if (this.#waiting.length === 0 && parts.every((part) => Buffer.isBuffer(part))) {
+    if (this.#waiting.length === 0 && parts.every(goesAtOnce)) {
       if (last > 0) this.#socket.cork();
       for (let i = 0; i < last; i++) this.#socket.write(parts[i]!);
       this.#socket.write(parts[last]!, whenSent);
@@ -106,6 +108,10 @@ export class AnswerWriter {
         this.#sendLater();
         return;
       }
+      if (Buffer.isBuffer(region)) {
+        this.#writePiece(region.subarray(this.#sentBytes, this.#sentBytes + COPIED_BYTES));
+        return;
+      }
       const wanted = Math.min(region.length - this.#sentBytes, leftBytes);
       const descriptor = descriptorOf(this.#socket);
       const sent = descriptor < 0 ? 0 : region.sendTo(descriptor, this.#sentBytes, wanted);
@@ -120,11 +126,11 @@ export class AnswerWriter {
     else this.#socket.end(this.#whenEnded);
   };
 
-  /** Writes the parts in memory before the next region, and returns that region. */
-  #nextRegion(): FileRegion | undefined {
+  /** Writes the small parts in memory before the next region or large part, and returns that one. */
+  #nextRegion(): MessagePart | undefined {
     for (let first = this.#waiting.at(0); first !== undefined; first = this.#waiting.at(0)) {
       const { part, whenSent } = first;
-      if (!Buffer.isBuffer(part)) return part;
+      if (!Buffer.isBuffer(part) || part.length > COPIED_BYTES) return part;
       this.#waiting.shift();
       this.#waitingBytes -= part.length;
       this.#socket.write(part, whenSent);
@@ -157,13 +163,21 @@ export class AnswerWriter {
       this.#buffers.release(piece);
       return;
     }
+    this.#writePiece(piece, () => this.#buffers.release(piece));
+  }
+
+  #writePiece(piece: Buffer, whenTaken?: () => void): void {
     this.#socket.write(piece, () => {
-      this.#buffers.release(piece);
+      whenTaken?.();
       if (this.#isClosed) return;
-      this.#advance(bytes);
+      this.#advance(piece.length);
       this.#sendLater();
     });
   }
+}
+
+function goesAtOnce(part: MessagePart): part is Buffer {
+  return Buffer.isBuffer(part) && part.length <= COPIED_BYTES;
 }
 
 const NOTHING = Buffer.alloc(0);

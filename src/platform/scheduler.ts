@@ -15,7 +15,7 @@ export const TURN_MS = 0.5;
 const PARTS_PER_TURN = {
   /** `TURN_MS` each: slices of large requests, and the requests of a connection that has sent many. */
   long: 1,
-  /** 0.1 ms each: records that are sent from their file (ADR 0030). */
+  /** 0.1 ms each: pieces of large answers, from a file (ADR 0030) or from memory. */
   files: 4,
   /** 50 µs each: the answers to a group's members, which become ready together when a rebalance ends. */
   members: 50,

@@ -227,6 +227,25 @@ describe('answers that are sent from files', () => {
     }
   });
 
+  test('take turns also if they are in memory and large, and keep their order', async () => {
+    const { client, socket } = await connection();
+    const written = vi.spyOn(socket, 'write');
+    const listener = { drained: vi.fn(), broke: vi.fn() };
+    const writer = new AnswerWriter(socket, new BufferPool(), new Scheduler(new SystemClock()), listener);
+    const large = contents.subarray(0, 4e6);
+    const frame = framed(large);
+    const sent = vi.fn();
+    writer.write([frame.subarray(0, 4), frame.subarray(4)], sent);
+    writer.write([framed(Buffer.from('small'))]);
+    await new Promise(setImmediate);
+    expect(written.mock.calls.reduce((sum, [bytes]) => sum + bytes.length, 0)).toBeLessThan(300_000);
+    expect(sent).not.toHaveBeenCalled();
+    expect((await client.frame()).equals(large)).toBe(true);
+    expect(String(await client.frame())).toBe('small');
+    expect(sent).toHaveBeenCalledOnce();
+    socket.destroy();
+  });
+
   test('are not tried again and again on a socket that is destroyed and not closed yet', async () => {
     const { client, socket } = await connection();
     client.socket.pause();

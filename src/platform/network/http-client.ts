@@ -113,6 +113,9 @@ export class HttpClient {
           if (bytes + chunk.length > content.length) content = Buffer.concat([content], 2 * (bytes + chunk.length));
           bytes += chunk.copy(content, bytes);
           discard(chunk);
+          // Otherwise Node reads up to 2 MB from each connection before anything else runs.
+          incoming.pause();
+          this.#clock.nextTurn(() => incoming.resume());
         });
         incoming.on('end', () => {
           resolve({ status: incoming.statusCode ?? 0, headers: incoming.headers, body: content.subarray(0, bytes) });

@@ -8,6 +8,8 @@ import type { Logger } from '../../platform/logging/logger.ts';
 import { fill } from '../stores/store.ts';
 
 export const CACHE_FILE = 'remote-log-cache';
+/** The most for one system call. On a machine with few cores, a longer one keeps the event loop from its core. */
+const ACCESS_BYTES = 256 * 1024;
 
 export interface BlockCacheOptions {
   readonly fs: FileSystem;
@@ -64,7 +66,10 @@ export class BlockCache {
     this.#slots.set(key, slot);
     slot.readers++;
     try {
-      await fill(into, await this.#open(), slot.position + start);
+      const file = await this.#open();
+      for (let at = 0; at < into.length; at += ACCESS_BYTES) {
+        await fill(into.subarray(at, at + ACCESS_BYTES), file, slot.position + start + at);
+      }
       return true;
     } catch (error) {
       if (this.#slots.get(key) === slot && this.#slots.delete(key)) this.#free.push(slot);
@@ -80,7 +85,10 @@ export class BlockCache {
     const slot = this.#takeSlot();
     if (slot === undefined) return;
     try {
-      await (await this.#open()).write([block], slot.position);
+      const file = await this.#open();
+      for (let at = 0; at < block.length; at += ACCESS_BYTES) {
+        await file.write([block.subarray(at, at + ACCESS_BYTES)], slot.position + at);
+      }
       this.#slots.set(key, slot);
       this.#isFailing = false;
     } catch (error) {

@@ -21,7 +21,7 @@ export class Downloads<T> {
   }
 
   /** Passes the result of the download of `key` to `use`. `download` is called only if there is none yet. */
-  async join<R>(key: string, download: () => Promise<T>, use: (value: T) => R): Promise<R> {
+  async join<R>(key: string, download: () => Promise<T>, use: (value: T) => R | Promise<R>): Promise<R> {
     let shared = this.#byKey.get(key);
     if (shared === undefined) {
       shared = { result: this.#slots.run(undefined, download).finally(() => this.#byKey.delete(key)), callers: 0 };
@@ -29,7 +29,7 @@ export class Downloads<T> {
     }
     shared.callers++;
     const value = await shared.result;
-    const used = use(value);
+    const used = await use(value);
     if (--shared.callers === 0) this.#release(value);
     return used;
   }

@@ -147,7 +147,11 @@ export class SegmentStorage {
     const key = blockKey(segment, block);
     const isCached = this.#blocks.has(key) && (await this.#blocks.read(key, start, into));
     this.stats[isCached ? 'hits' : 'misses']++;
-    if (!isCached) await this.#download(segment, block, (bytes) => bytes.copy(into, 0, start));
+    if (isCached) return;
+    await this.#download(segment, block, async (bytes) => {
+      // The cache is read in another thread, while a copy would hold the event loop.
+      if (!(await this.#blocks.read(key, start, into))) bytes.copy(into, 0, start);
+    });
   }
 
   #readAhead(segment: RemoteSegment, block: number, next: RemoteSegment | undefined): void {
@@ -170,7 +174,7 @@ export class SegmentStorage {
     }
   }
 
-  #download(segment: RemoteSegment, block: number, use: (bytes: Buffer) => void = () => {}): Promise<void> {
+  #download(segment: RemoteSegment, block: number, use = async (_bytes: Buffer) => {}): Promise<void> {
     const key = blockKey(segment, block);
     const download = async (): Promise<Buffer> => {
       const position = block * this.#blockBytes;
