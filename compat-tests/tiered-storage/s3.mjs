@@ -5,7 +5,7 @@
  *                   disk's reserve alone are more than the limit of the disk allows.
  *   --rate N        megabytes a second that are written (50). Like Kafka, Samsa does not slow producers down for uploads.
  *   --megabits N    limits what the store sends each second, as a network would. Needs root, for a network namespace.
- *   --apart         the store and the consumer take no core from the broker and the producer, as if on other machines
+ *   --apart         the store and the consumer run last and the measured producer first, as if on other machines
  *   --short         prints the disk's peak, throughput and latency without judging them, since that needs a quiet machine
  */
 import assert from 'node:assert/strict';
@@ -121,7 +121,10 @@ async function scenarios({ s3, broker, java, pinger, raw }) {
   let speed;
   await step('every record is read, beside a producer', async () => {
     await pinger.ask('ping');
-    if (options.apart) [s3, java, process].forEach(runLast);
+    if (options.apart) {
+      for (const each of [s3, java, process]) schedule(each, '--idle', 0);
+      schedule(pinger, '--fifo', 1);
+    }
     speed = await measure(s3, java, pinger, localStart);
     await java.ask(`read ${localStart} ${count}`);
   });
@@ -197,9 +200,9 @@ async function measure(s3, java, pinger, localStart) {
   return speed;
 }
 
-/** The process runs only while no other one wants the core. */
-function runLast({ pid }) {
-  execFileSync('chrt', ['--all-tasks', '--idle', '--pid', '0', String(pid)]);
+/** With `--idle` a process runs only while no other one wants the core; with `--fifo` it never waits for one. */
+function schedule({ pid }, policy, priority) {
+  execFileSync('chrt', ['--all-tasks', policy, '--pid', String(priority), String(pid)]);
 }
 
 /** Packets from other ports match no class, and pass at once. */
