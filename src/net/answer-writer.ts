@@ -42,6 +42,8 @@ export class AnswerWriter {
   #waitingBytes = 0;
   /** Bytes of the first region that were sent. */
   #sentBytes = 0;
+  /** `#send` is running or will be called, maybe with nothing left to send. A second run would repeat a piece. */
+  #isSending = false;
   #isClosed = false;
   #whenEnded: (() => void) | undefined;
 
@@ -68,12 +70,11 @@ export class AnswerWriter {
       if (last > 0) this.#socket.uncork();
       return;
     }
-    const isUnderWay = this.#waiting.length > 0;
     for (const [index, part] of parts.entries()) {
       this.#waiting.push({ part, whenSent: index === last ? whenSent : undefined });
       this.#waitingBytes += part.length;
     }
-    if (!isUnderWay) this.#sendLater();
+    if (!this.#isSending) this.#sendLater();
   }
 
   /** Ends the socket after all data was sent, then calls `whenEnded`. */
@@ -90,6 +91,7 @@ export class AnswerWriter {
   }
 
   #sendLater(): void {
+    this.#isSending = true;
     this.#scheduler.wait('files', this.#send);
   }
 
@@ -122,6 +124,7 @@ export class AnswerWriter {
         return;
       }
     }
+    this.#isSending = false;
     if (this.#whenEnded === undefined) this.#listener.drained();
     else this.#socket.end(this.#whenEnded);
   };

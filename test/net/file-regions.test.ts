@@ -246,6 +246,17 @@ describe('answers that are sent from files', () => {
     socket.destroy();
   });
 
+  test('are sent once if they come just after the last piece of the one before', async () => {
+    const { client, socket } = await connection();
+    const listener = { drained: vi.fn(), broke: vi.fn() };
+    const writer = new AnswerWriter(socket, new BufferPool(), new Scheduler(new SystemClock()), listener);
+    const [first, second] = [contents.subarray(0, 300_000), contents.subarray(1e6, 2e6)];
+    writer.write([framed(first)], () => queueMicrotask(() => writer.write([framed(second)])));
+    expect((await client.frame()).equals(first)).toBe(true);
+    expect((await client.frame()).equals(second)).toBe(true);
+    socket.destroy();
+  });
+
   test('are not tried again and again on a socket that is destroyed and not closed yet', async () => {
     const { client, socket } = await connection();
     client.socket.pause();
