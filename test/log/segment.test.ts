@@ -25,19 +25,22 @@ test('the largest timestamp is that of a record that is written, also while a la
   await segment.close();
 });
 
-test('a late reader of a deleted segment does not get the bytes of its compacted successor', async () => {
-  const fs = new MemoryFileSystem({ now: () => NOW });
-  await fs.makeDirectory(DIRECTORY);
-  const storage = { fs, indexes: new IndexCache(), files: new OpenFiles(10), directory: DIRECTORY };
-  const deleted = async (text: string): Promise<Segment> => {
-    const segment = new Segment({ storage, baseOffset: 0, createdMs: NOW });
-    await segment.write([Buffer.from(text)], 0);
-    await segment.changeSuffix('.deleted');
-    return segment;
-  };
-  const old = await deleted('old');
-  await old.remove();
-  const compacted = await deleted('new');
-  await expect(old.fill(Buffer.alloc(3), 0)).rejects.toMatchObject({ code: 'ENOENT' });
-  await compacted.close();
-});
+test.each(['remove', 'close'] as const)(
+  'after %s, a late reader does not get the bytes of a compacted successor',
+  async (end) => {
+    const fs = new MemoryFileSystem({ now: () => NOW });
+    await fs.makeDirectory(DIRECTORY);
+    const storage = { fs, indexes: new IndexCache(), files: new OpenFiles(10), directory: DIRECTORY };
+    const deleted = async (text: string): Promise<Segment> => {
+      const segment = new Segment({ storage, baseOffset: 0, createdMs: NOW });
+      await segment.write([Buffer.from(text)], 0);
+      await segment.changeSuffix('.deleted');
+      return segment;
+    };
+    const old = await deleted('old');
+    await old[end]();
+    const compacted = await deleted('new');
+    await expect(old.fill(Buffer.alloc(3), 0)).rejects.toMatchObject({ code: 'ENOENT' });
+    await compacted.close();
+  },
+);

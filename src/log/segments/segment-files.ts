@@ -16,6 +16,8 @@ export interface LogStorage {
   directory: string;
   /** Set while the directory is being renamed. `directory` is valid only afterwards. */
   moving?: Promise<void>;
+  /** By base offset, the segment whose files have the suffix `.deleted` now. */
+  deleted?: Map<number, SegmentFiles>;
 }
 
 /** Renames the directory of a log that stays in use. Code that opens a file waits for the rename. */
@@ -37,7 +39,6 @@ export class SegmentFiles {
   #suffix: TransientSuffix | '';
   #renamed: Promise<void> = Promise.resolve();
   #lastTurn: Promise<unknown> = Promise.resolve();
-  #isDeleted = false;
 
   constructor(storage: LogStorage, baseOffset: number, suffix: TransientSuffix | '') {
     this.storage = storage;
@@ -68,6 +69,7 @@ export class SegmentFiles {
     const { fs } = this.storage;
     const before = SUFFIXES.map((file) => this.path(file));
     this.#suffix = suffix;
+    if (suffix === '.deleted') this.storage.deleted = (this.storage.deleted ?? new Map()).set(this.baseOffset, this);
     const after = SUFFIXES.map((file) => this.path(file));
     this.#renamed = this.inTurn(async () => {
       for (const [at, path] of before.entries()) if (await fs.exists(path)) await fs.rename(path, after[at]!);
@@ -76,11 +78,17 @@ export class SegmentFiles {
   }
 
   remove(): Promise<void> {
-    this.#isDeleted = this.#suffix === '.deleted';
+    if (this.#isGone) return Promise.resolve();
+    if (this.#suffix === '.deleted') this.storage.deleted?.delete(this.baseOffset);
     const paths = SUFFIXES.map((file) => this.path(file));
     return this.inTurn(async () => {
       await Promise.all(paths.map((path) => this.storage.fs.remove(path)));
     });
+  }
+
+  /** The files were removed, or replaced by those of the segment that compaction made of this one. */
+  get #isGone(): boolean {
+    return this.#suffix === '.deleted' && this.storage.deleted?.get(this.baseOffset) !== this;
   }
 
   /** Accesses a file by its name. Tries again if the name changed meanwhile. */
@@ -89,8 +97,7 @@ export class SegmentFiles {
       const renamed = this.#renamed;
       await renamed;
       await this.storage.moving;
-      // After another compaction, the names belong to other records.
-      if (this.#isDeleted) throw Object.assign(new Error(`${this.path('.log')} was deleted`), { code: 'ENOENT' });
+      if (this.#isGone) throw Object.assign(new Error(`${this.path('.log')} was deleted`), { code: 'ENOENT' });
       const { directory } = this.storage;
       try {
         return await go();
