@@ -257,7 +257,7 @@ describe('a move to another log dir', () => {
     await lives.moves.stop();
     expect([lives.log.directory, lives.log.logStartOffset]).toEqual(['/b/orders-0', 2]);
     await lives.crash();
-    expect(await readAll(lives.log, 2)).toEqual([
+    expect(await readAll(lives.log)).toEqual([
       [2, 'c'],
       [3, 'd'],
     ]);

@@ -147,6 +147,7 @@ export class FutureLogs {
       await this.#putInPlace(undefined, held);
     } else if (isAssigned && contains(held.log, current.log)) {
       await current.log.handOver(async () => {
+        copyState(current.log, held.log);
         await this.#putInPlace(current, held);
         return held.log;
       });
@@ -211,6 +212,7 @@ export class FutureLogs {
       // The copy may have records that a compaction has removed from the log since, so all of it is compacted again.
       const wasCompacted = current?.home.cleanerOffset(topicPartition) !== undefined;
       if (wasCompacted) await home.setCleanerOffset(topicPartition, log.logStartOffset);
+      if (log.logStartOffset > 0) await home.setLogStart(topicPartition, log.logStartOffset);
       await log.rename(pathOf(topicPartition, home));
       await fs.syncDirectory(home.path);
     });

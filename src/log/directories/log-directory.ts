@@ -105,6 +105,11 @@ export class LogDirectory {
     return this.#edit(CLEANER_OFFSETS, [[name, { topic, partition, offset }]]);
   }
 
+  /** Stores the start of a log that comes from another dir. */
+  setLogStart({ topic, partition }: TopicPartition, offset: number): Promise<void> {
+    return this.#edit(LOG_STARTS, [[logDirectoryName({ topic, partition }), { topic, partition, offset }]]);
+  }
+
   /**
    * Removes deleted logs from the checkpoints. Otherwise, after a crash, new logs with the same names would get the old
    * log starts or recovery points.
