@@ -99,7 +99,9 @@ export class LogOpener {
       wasCleanlyClosed: home.wasCleanlyClosed,
       keptWrites: home.keptWrites,
       wasCompacted: home.cleanerOffset(topicPartition) !== undefined,
-      onTruncation: async (lastSegmentOffset, recoveryPoint) => {
+      onTruncation: async (lastSegmentOffset, recoveryPoint, endOffset) => {
+        // After a crash, a stored start above the new end would delete what was appended since.
+        if (home.logStart(topicPartition) > endOffset) await home.setLogStart(topicPartition, endOffset);
         if ((home.cleanerOffset(topicPartition) ?? 0) > lastSegmentOffset) {
           await home.setCleanerOffset(topicPartition, lastSegmentOffset);
         }

@@ -264,6 +264,23 @@ describe('a move to another log dir', () => {
     await lives.logs.close();
   });
 
+  it('loses nothing in a crash after the moved log was truncated below its start', async () => {
+    const lives = new Lives(false, 1);
+    await lives.begin();
+    const log = await lives.logs.getOrCreate(ORDERS, TOPIC_ID, IDS.get('/a'));
+    await write(log, [], 10);
+    log.updateHighWatermark(10);
+    log.incrementLogStartOffset(8);
+    await lives.moves.begin(ORDERS, '/b');
+    await lives.moved();
+    await lives.moves.stop();
+    await lives.log.truncateTo(3);
+    await append(lives.log, batch(['new']), 'client', 1);
+    await lives.crash();
+    expect(await readAll(lives.log)).toEqual([[3, 'new']]);
+    await lives.logs.close();
+  });
+
   it('knows the records that damage has taken, so that they are still repaired', async () => {
     const lives = new Lives(false, 1);
     await lives.begin();

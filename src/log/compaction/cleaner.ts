@@ -259,8 +259,8 @@ class Cleaning {
   async #send(segment: Segment, position: number, isEnough = (): boolean => false): Promise<void> {
     const end = segment.sizeInBytes;
     for (let at = position; at < end && !isEnough(); ) {
-      this.#check();
       const room = await settled(this.#toJob.room(Math.min(this.#chunkBytes, end - at)));
+      this.#check();
       const bytes = await segment.readInto(room, at);
       if (bytes === 0) return;
       this.#toJob.commit(bytes);

@@ -105,7 +105,7 @@ export class LogDirectory {
     return this.#edit(CLEANER_OFFSETS, [[name, { topic, partition, offset }]]);
   }
 
-  /** Stores the start of a log that comes from another dir. */
+  /** Stores a log's start at once, because the log comes from another dir or is truncated below its start. */
   setLogStart({ topic, partition }: TopicPartition, offset: number): Promise<void> {
     return this.#edit(LOG_STARTS, [[logDirectoryName({ topic, partition }), { topic, partition, offset }]]);
   }
