@@ -6,8 +6,12 @@ import { sleep } from '../support/sleep.mjs';
 import { median } from '../support/stats.mjs';
 
 const SECONDS = 600;
-/** V8 takes its memory in steps of some MB, one of them as late as after 8 minutes; the quarters compared begin after 10. */
 const WARM_UP_SECONDS = 300;
+/**
+ * V8 shrinks its young generation after some minutes, and then doubles it up to 32 MB, the last time after about 12. That
+ * step would count as growth. So it has its largest size from the start, as Apache Kafka's heap has.
+ */
+const FIXED_YOUNG_GENERATION = ['--min-semi-space-size=16', '--max-semi-space-size=16'];
 const SAMPLE_SECONDS = 5;
 const PARTITIONS = 12;
 /** 64 KB batches a second, and small requests beside them. */
@@ -21,7 +25,7 @@ export default {
   startsBrokers: true,
   mostPairs: 1,
   async run(name, _timing, where) {
-    const broker = await startBroker(name, where);
+    const broker = await startBroker(name, { ...where, nodeArgs: FIXED_YOUNG_GENERATION });
     const topic = await broker.topics.create(PARTITIONS, { 'retention.bytes': 1e8, 'segment.bytes': 1e8 });
     const partitions = Array.from({ length: PARTITIONS }, (_, index) => index);
     const place = { address: broker.address, topicId: topic.topicId, partitions, connections: 4, inFlight: 64 };

@@ -42,9 +42,9 @@ export function killBrokers() {
  * @param folder data goes into a new folder in it
  * @param profile a folder for the CPU profile that Samsa's process leaves when it stops
  */
-export async function startBroker(name, { folder, profile }) {
+export async function startBroker(name, { folder, profile, nodeArgs }) {
   const entry = { killing: new AbortController(), folder: mkdtempSync(join(folder, 'samsa-bench-')) };
-  const where = { folder: entry.folder, profile, signal: entry.killing.signal };
+  const where = { folder: entry.folder, profile, nodeArgs, signal: entry.killing.signal };
   const forget = () => {
     running.delete(entry);
     remove(entry.folder);
@@ -72,8 +72,8 @@ function remove(folder) {
   }
 }
 
-async function startWithTopics(name, { folder, profile, signal }) {
-  const nodeArgs = profileArgs(profile);
+async function startWithTopics(name, { folder, profile, nodeArgs: more = [], signal }) {
+  const nodeArgs = [...profileArgs(profile), ...more];
   const broker =
     name === 'kafka'
       ? await startKafka({ under: folder, settings, java: kafkaHeap, signal })
