@@ -5,10 +5,13 @@
 import assert from 'node:assert/strict';
 import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { freePort } from '../support/broker.mjs';
 import { startBrokerOn } from '../support/broker-on.mjs';
+import { quorumSetting, startKafka } from '../support/kafka.mjs';
 import { Raw } from '../support/raw.mjs';
 import { RawProducer, settled } from '../support/raw-producer.mjs';
 import { committedValues } from '../support/read-committed.mjs';
+import { until } from '../support/scenarios.mjs';
 import { java } from './programs.mjs';
 
 const topic = 'ending';
@@ -29,6 +32,7 @@ export async function unfinished(home, maker, heir) {
     assert.ok(tries < mostTries, `the kill left no such transactions: ${[...found]}`);
     rmSync(data, { recursive: true });
   }
+  if (heir === 'kafka') await unregisterKilledBroker(join(home, 'data'));
   const broker = await startBrokerOn(heir, join(home, 'data'), { settings });
   const raw = await Raw.connect(broker.address);
   const request = (...asked) => raw.request(...asked);
@@ -65,6 +69,27 @@ async function killedWhileEnding(maker, data) {
   await broker.kill();
   raw.close();
   return statesIn(data);
+}
+
+/**
+ * Apache Kafka must not start while the killed broker still leads: it would coordinate in that broker's name, and when the
+ * session ends, it may complete prepared transactions without their markers (FINDINGS.md). So its controller runs alone first.
+ */
+async function unregisterKilledBroker(data) {
+  const port = await freePort();
+  const listener = `CONTROLLER://127.0.0.1:${port}`;
+  const alone = ['process.roles=controller', `listeners=${listener}`, `advertised.listeners=${listener}`];
+  const controller = await startKafka({ port, logDirs: [data], settings: [...alone, quorumSetting(port)] });
+  const raw = await Raw.connect(controller.address);
+  try {
+    await until('the controller to unregister the killed broker', async () => {
+      const { errorCode } = await raw.request('UnregisterBroker', 0, { brokerId: 1 });
+      return errorCode === 0;
+    });
+  } finally {
+    raw.close();
+    await controller.stop();
+  }
 }
 
 async function statesIn(data) {
