@@ -133,7 +133,7 @@ export class AnswerWriter {
   #nextRegion(): MessagePart | undefined {
     for (let first = this.#waiting.at(0); first !== undefined; first = this.#waiting.at(0)) {
       const { part, whenSent } = first;
-      if (!Buffer.isBuffer(part) || part.length > COPIED_BYTES) return part;
+      if (!goesAtOnce(part)) return part;
       this.#waiting.shift();
       this.#waitingBytes -= part.length;
       this.#socket.write(part, whenSent);

@@ -24,6 +24,7 @@ export const preparation = decompression('preparation', (input: PreparationInput
   const found = allBatches(buffer);
   // A correction of the header would give a damaged batch a right checksum.
   if (!found.every((batch) => batch.isValid())) return 'unchanged';
+  // Checksums would not show every correction: a client can choose a wrong timestamp that has the same one.
   const headers = found.map((batch) => Buffer.from(batch.bytes().subarray(0, BATCH_HEADER_BYTES)));
   const prepared = prepare(buffer, found, input, maxBytes);
   const isSame = found.every(({ start }, at) => headers[at]!.compare(buffer, start, start + headers[at]!.length) === 0);
@@ -68,11 +69,14 @@ export class Preparation {
 
   private constructor(input: PreparationInput, isSmall: boolean, { executor, signal: getSignal }: PreparationOptions) {
     this.#config = input.config;
+    const keep = (made: Prepared): void => {
+      this.#records = bufferOf(made === 'unchanged' ? input.records : made);
+    };
     if (isSmall) {
       try {
         const made = tryHere(preparation, input);
         if (made !== undefined) {
-          this.#records = bufferOf(made === 'unchanged' ? input.records : made);
+          keep(made);
           return;
         }
       } catch (error) {
@@ -81,14 +85,9 @@ export class Preparation {
       }
     }
     const signal = getSignal();
-    this.done = runElsewhere(preparation, input, executor, signal).then(
-      (made) => {
-        this.#records = bufferOf(made === 'unchanged' ? input.records : made);
-      },
-      (error) => {
-        if (!signal.aborted) this.#failure = failureOf(error, input.name);
-      },
-    );
+    this.done = runElsewhere(preparation, input, executor, signal).then(keep, (error) => {
+      if (!signal.aborted) this.#failure = failureOf(error, input.name);
+    });
   }
 
   /**

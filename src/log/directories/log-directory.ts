@@ -100,14 +100,17 @@ export class LogDirectory {
   }
 
   /** Stores how far the log was compacted. */
-  setCleanerOffset({ topic, partition }: TopicPartition, offset: number): Promise<void> {
-    const name = logDirectoryName({ topic, partition });
-    return this.#edit(CLEANER_OFFSETS, [[name, { topic, partition, offset }]]);
+  setCleanerOffset(tp: TopicPartition, offset: number): Promise<void> {
+    return this.#setOffset(CLEANER_OFFSETS, tp, offset);
   }
 
   /** Stores a log's start at once, because the log comes from another dir or is truncated below its start. */
-  setLogStart({ topic, partition }: TopicPartition, offset: number): Promise<void> {
-    return this.#edit(LOG_STARTS, [[logDirectoryName({ topic, partition }), { topic, partition, offset }]]);
+  setLogStart(tp: TopicPartition, offset: number): Promise<void> {
+    return this.#setOffset(LOG_STARTS, tp, offset);
+  }
+
+  #setOffset(checkpoint: CheckpointName, { topic, partition }: TopicPartition, offset: number): Promise<void> {
+    return this.#edit(checkpoint, [[logDirectoryName({ topic, partition }), { topic, partition, offset }]]);
   }
 
   /**
