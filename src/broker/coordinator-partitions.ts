@@ -27,7 +27,7 @@ export class CoordinatorPartitions implements PartitionWriter {
     partition.checkLeader(leaderEpoch);
     // As in Kafka, decisions about transactions need acks=all.
     if (topicPartition.topic === TRANSACTION_STATE_TOPIC) partition.leader.checkEnoughInSync();
-    const rules = { ...this.#transactionalWrites.rules, transactionVersion };
+    const rules = { transactionVersion, ...this.#transactionalWrites.rules };
     const { lastOffset } = await partition.append(batch, 'coordinator', rules);
     return { lastOffset };
   }

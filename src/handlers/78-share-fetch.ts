@@ -68,11 +68,11 @@ export const shareFetch = handler({
     }
     const nextEpoch = session.epoch;
     const acknowledged = hasAcknowledgements
-      ? await acknowledgeAll(requested, { ...member, isRenewAck }, context, broker)
+      ? await acknowledgeAll(requested, { isRenewAck, ...member }, context, broker)
       : [];
     if (epoch === CLOSING_EPOCH) broker.shares.sessions.close(session, true);
     // A later request of the session does not wait for this one.
-    const limits = { ...request, deadlineMs: session.epoch === nextEpoch ? deadlineMs : 0 };
+    const limits = { deadlineMs: session.epoch === nextEpoch ? deadlineMs : 0, ...request };
     const fetched = session.isOpen && !isRenewAck ? await fetchAll(session, limits, context, broker) : undefined;
     return answerOf(session, fetched, acknowledged, context, broker);
   },
@@ -218,7 +218,7 @@ function answerOf(
     const { topicId, partition, error } = each;
     const answer = answers.get(partitionKey(each))?.[1] ?? { partitionIndex: partition, records: EMPTY };
     const fields = { acknowledgeErrorCode: error?.errorCode ?? 0, acknowledgeErrorMessage: error?.message ?? null };
-    answers.set(partitionKey(each), [topicId, { ...answer, ...fields }]);
+    answers.set(partitionKey(each), [topicId, Object.assign(answer, fields)]);
   }
   const moved = [...answers.values()].flatMap(([, answer]) => (answer.currentLeader === undefined ? [] : [answer]));
   return {

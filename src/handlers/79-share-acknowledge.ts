@@ -19,7 +19,7 @@ export const shareAcknowledge = handler({
       throw new KafkaError('INVALID_SHARE_SESSION_EPOCH', 'only ShareFetch opens a share session');
     }
     const session = shares.sessions.resume(member, epoch);
-    const results = await acknowledgeAll(requestedPartitions(request), { ...member, isRenewAck }, context, broker);
+    const results = await acknowledgeAll(requestedPartitions(request), { isRenewAck, ...member }, context, broker);
     if (epoch === CLOSING_EPOCH) shares.sessions.close(session, true);
     const responses = byTopicId(
       results.map((each) => [

@@ -320,8 +320,7 @@ export class Partition {
    */
   startAppend(records: Buffer, origin: AppendOrigin, listener: AppendListener, rules?: TransactionRules): void {
     this.checkLeader(-1);
-    const source = { leaderEpoch: this.leaderEpoch, origin };
-    this.#log.startAppend(records, rules === undefined ? source : { ...source, ...rules }, listener);
+    this.#log.startAppend(records, { leaderEpoch: this.leaderEpoch, origin, ...rules }, listener);
   }
 
   /** `startAppend` as a promise. */

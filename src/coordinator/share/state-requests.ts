@@ -75,7 +75,7 @@ export async function sendCalls(
     for (const { topicId, partitions } of results) {
       for (const answer of partitions) {
         const error = errorName(answer.errorCode);
-        const result = answer.errorCode === ErrorCode.NONE ? { ...NO_ANSWER, ...answer } : undefined;
+        const result = answer.errorCode === ErrorCode.NONE ? Object.assign({}, NO_ANSWER, answer) : undefined;
         answers.set(`${topicId}:${answer.partition}`, result ?? new KafkaError(error, answer.errorMessage ?? error));
       }
     }
