@@ -88,7 +88,7 @@ program
       async onReady(address) {
         if (isSupervised) process.send?.(address);
         announceReady();
-        await inlineMore();
+        await tuneEngine();
       },
     });
     // Everything is stopped and the log is written, so remaining handles must not keep the process alive.
@@ -187,12 +187,15 @@ try {
 }
 
 /**
- * Raises V8's limit for inlining from 920 to 4,000 bytes of bytecode. A request passes through many small functions,
- * and calls between them are slow when the processor's caches are cold: single records reach their consumer 8 µs sooner
- * (`latency-1000`). This runs only after the broker is ready, because Node then compiles its own code again, which
- * would delay the start by 15 ms.
+ * Changes two settings of V8. This runs only after the broker is ready, because Node then compiles its own code again,
+ * which would delay the start by 15 ms.
  */
-async function inlineMore(): Promise<void> {
+async function tuneEngine(): Promise<void> {
   const { setFlagsFromString } = await import('node:v8');
+  // The default is 920 bytes of bytecode. A request passes through many small functions, and calls between them are slow
+  // when the processor's caches are cold: single records reach their consumer 8 µs sooner (`latency-1000`).
   setFlagsFromString('--max-inlined-bytecode-size-cumulative=4000');
+  // V8 takes the objects of waiting requests for long-lived, and allocates their successors in the old generation. There
+  // they keep whole requests alive, and full collections make the p99 of a work queue several times as long (`queue-wake`).
+  setFlagsFromString('--no-allocation-site-pretenuring');
 }
