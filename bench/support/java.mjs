@@ -61,9 +61,6 @@ export function javaTransactionsScenario({ title, records }) {
   };
 }
 
-/** The timing of each broker's uncounted run with share consumers. */
-const QUEUE_BROKER_WARMUP = { warmupSeconds: 5, seconds: 10 };
-
 /** Share consumers, by bench/java/Queues.java. `argumentsOf(broker, timing)` gives those after the topic. */
 export function javaQueueScenario({ title, mode, argumentsOf }) {
   let client;
@@ -77,7 +74,6 @@ export function javaQueueScenario({ title, mode, argumentsOf }) {
   return {
     title,
     brokers: ['samsa', 'kafka'],
-    warmUp: (broker) => run(broker, QUEUE_BROKER_WARMUP),
     run,
     end: () => client?.end(),
   };
