@@ -63,11 +63,11 @@ export function decompressLz4Block(
       target.copyWithin(to, from, from + length);
     } else if (length + STEP_BYTES > limit - to) {
       for (let i = 0; i < length; i++) target[to + i] = target[from + i]!;
-    } else if (distance >= 4) {
+    } else if (distance >= STEP_BYTES) {
       copyWords(targetWords, from, targetWords, to, length);
     } else {
       // The match repeats less than a word, so its first bytes are written one by one, and then repeated.
-      const period = distance === 3 ? 6 : 4;
+      const period = Math.min(Math.ceil(STEP_BYTES / distance) * distance, length);
       for (let i = 0; i < period; i++) target[to + i] = target[from + i]!;
       copyWords(targetWords, to, targetWords, to + period, length - period);
     }
@@ -77,10 +77,18 @@ export function decompressLz4Block(
   return -1;
 }
 
-/** Copies forwards, so a match may overlap its own output if it begins at least four bytes before. */
+/**
+ * Copies forwards, so a match may overlap its own output if it begins at least eight bytes before. A float is the only
+ * value of eight bytes that needs no allocation. It keeps its bits unless it is NaN.
+ */
 function copyWords(source: DataView, from: number, target: DataView, to: number, bytes: number): void {
   for (let i = 0; i < bytes; i += STEP_BYTES) {
-    target.setInt32(to + i, source.getInt32(from + i, true), true);
-    target.setInt32(to + i + 4, source.getInt32(from + i + 4, true), true);
+    const word = source.getFloat64(from + i, true);
+    if (Number.isNaN(word)) {
+      target.setInt32(to + i, source.getInt32(from + i, true), true);
+      target.setInt32(to + i + 4, source.getInt32(from + i + 4, true), true);
+    } else {
+      target.setFloat64(to + i, word, true);
+    }
   }
 }

@@ -219,13 +219,21 @@ describe('lz4', () => {
 
   it('reads matches that overlap their own output, at every short distance', () => {
     for (let period = 1; period < 12; period++) {
-      for (const length of [20, 21, 22, 23, 47, 300]) {
+      for (const length of [...Array.from({ length: 30 }, (_, at) => 5 + at), 47, 300]) {
         const bytes = Buffer.concat([
           Buffer.alloc(length, 'abcdefghijkl'.slice(0, period)),
           Buffer.from('mnopqrstuvwxyz'),
         ]);
         expectSame(decompress('lz4', lz4.compressFrameSync(bytes)), bytes);
       }
+    }
+  });
+
+  it('keeps bytes that are NaN or −0 when they are read as a float', () => {
+    for (const hex of ['010000000000f07f', 'efbeadde0000f8ff', 'ffffffffffffffff', '0000000000000080']) {
+      // The word is a literal once, and is then repeated by a match.
+      const bytes = Buffer.concat([Buffer.alloc(96, hex, 'hex'), Buffer.from('mnopqrstuvwxyz')]);
+      expectSame(decompress('lz4', lz4.compressFrameSync(bytes)), bytes);
     }
   });
 
