@@ -14,8 +14,8 @@ export interface WorkerExecutorOptions {
   readonly file: string;
   readonly errors: ErrorCodec;
   /**
-   * The number of threads for short jobs. Default: one less than there are cores, for the event loop. Each long job has
-   * a further thread.
+   * The number of threads for short jobs. Default: one for each core, at most four. No core is kept for the event loop, since
+   * a thread is idle anyway until the event loop has given it the next job. Each long job has a further thread.
    */
   readonly threads?: number;
   /** How long an idle thread is kept. */
@@ -49,7 +49,7 @@ export class WorkerExecutor implements Executor {
 
   constructor(options: WorkerExecutorOptions) {
     this.#options = options;
-    this.#threads = options.threads ?? Math.min(Math.max(availableParallelism() - 1, 1), MAX_THREADS);
+    this.#threads = options.threads ?? Math.min(availableParallelism(), MAX_THREADS);
   }
 
   /** The number of threads. */
