@@ -80,14 +80,15 @@ async function unregisterKilledBroker(data) {
   const listener = `CONTROLLER://127.0.0.1:${port}`;
   const alone = ['process.roles=controller', `listeners=${listener}`, `advertised.listeners=${listener}`];
   const controller = await startKafka({ port, logDirs: [data], settings: [...alone, quorumSetting(port)] });
-  const raw = await Raw.connect(controller.address);
+  let raw;
   try {
+    raw = await Raw.connect(controller.address, { answerLimitMs: 60_000 });
     await until('the controller to unregister the killed broker', async () => {
       const { errorCode } = await raw.request('UnregisterBroker', 0, { brokerId: 1 });
       return errorCode === 0;
     });
   } finally {
-    raw.close();
+    raw?.close();
     await controller.stop();
   }
 }
