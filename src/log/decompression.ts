@@ -44,6 +44,10 @@ export function decompression<Input extends WithRecords, Output>(
           throw error;
         }
       },
+      copy({ input, maxBytes }) {
+        const records = new Uint8Array(input.records);
+        return { input: { input: { ...input, records }, maxBytes }, transfer: [records.buffer] };
+      },
     },
   };
 }
@@ -63,8 +67,8 @@ export function tryHere<Input extends WithRecords, Output>(
 }
 
 /**
- * Runs the work in a worker thread, with a copy of `records`. Rejects with its error, with `MESSAGE_TOO_LARGE` for a
- * batch that is too large everywhere, or with an `ExecutorError`.
+ * Runs the work in a worker thread, with a copy of `records` that is made when it begins. Rejects with its error,
+ * with `MESSAGE_TOO_LARGE` for a batch that is too large everywhere, or with an `ExecutorError`.
  */
 export async function runElsewhere<Input extends WithRecords, Output>(
   { job }: Decompression<Input, Output>,
@@ -72,11 +76,8 @@ export async function runElsewhere<Input extends WithRecords, Output>(
   executor: Executor,
   signal?: AbortSignal,
 ): Promise<Output> {
-  const run = (maxBytes: number, isLarge: boolean): Promise<Output | null> => {
-    const records = new Uint8Array(input.records);
-    const options = { signal, isLarge, transfer: [records.buffer] };
-    return executor.run(job, { input: { ...input, records }, maxBytes }, options);
-  };
+  const run = (maxBytes: number, isLarge: boolean): Promise<Output | null> =>
+    executor.run(job, { input, maxBytes }, { signal, isLarge });
   const output = (await run(SHARED_THREAD_BYTES, false)) ?? (await run(DEFAULT_MAX_DECOMPRESSED_BYTES, true));
   if (output !== null) return output;
   throw new KafkaError(

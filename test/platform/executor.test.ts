@@ -79,6 +79,25 @@ describe.each<[string, () => Executor]>([
 });
 
 describe('an executor of worker threads', () => {
+  it('copies the input of a job only when it begins, and moves the copy', async () => {
+    const executor = workers({ threads: 1 });
+    const copies: Uint8Array[] = [];
+    const copy = (bytes: Uint8Array) => {
+      const input = new Uint8Array(bytes);
+      copies.push(input);
+      return { input, transfer: [input.buffer] };
+    };
+    const { words, open, holding } = latch();
+    const held = executor.run(hold, words);
+    const waiting = executor.run({ ...flip, copy }, Uint8Array.of(0, 1));
+    await holding(1);
+    expect(copies).toEqual([]);
+    open();
+    await held;
+    expect([...(await waiting)]).toEqual([255, 254]);
+    expect(copies.map(({ length }) => length)).toEqual([0]);
+  });
+
   it('starts a thread with the first job, reuses it for later ones, and ends it when it is idle', async () => {
     const executor = workers({ idleMs: 50 });
     expect(executor.threadCount).toBe(0);

@@ -22,6 +22,11 @@ export interface Job<Input, Output> {
    * output are copied between threads as structured clones. The job must not change its input.
    */
   readonly run: (input: Input) => Generator<Wait | undefined, Output>;
+  /**
+   * Gives a large input memory of its own, which is moved to the thread instead of copied again. Called when the job
+   * begins, so that waiting jobs hold no copies.
+   */
+  readonly copy?: (input: Input) => { readonly input: Input; readonly transfer: readonly ArrayBuffer[] };
 }
 
 /** Runs a job without pauses. */
@@ -36,8 +41,6 @@ export function runToEnd<T>(steps: Generator<Wait | undefined, T>): T {
 export interface RunOptions {
   /** Cancels a job that has not begun, and ignores the result of one that has. */
   readonly signal?: AbortSignal | undefined;
-  /** Buffers of the input that the caller no longer needs. They are moved instead of copied. */
-  readonly transfer?: readonly ArrayBuffer[];
   /** For jobs that take seconds: uses a separate thread, so that short jobs do not wait. */
   readonly isLong?: boolean;
   /**
@@ -79,7 +82,7 @@ export class InlineExecutor implements Executor {
   }
 
   async run<Input, Output>(job: Job<Input, Output>, input: Input, { signal }: RunOptions = {}): Promise<Output> {
-    const steps = job.run(input);
+    const steps = job.run(job.copy?.(input).input ?? input);
     for (;;) {
       signal?.throwIfAborted();
       if (this.#isClosed) throw closed(job.name);

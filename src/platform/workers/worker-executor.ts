@@ -6,7 +6,7 @@
 import { availableParallelism } from 'node:os';
 import { clearTimeout, setTimeout } from '../real-time.ts';
 import { closed, type Executor, type Job, type RunOptions } from './executor.ts';
-import type { ErrorCodec, JobMessage } from './worker-messages.ts';
+import type { ErrorCodec } from './worker-messages.ts';
 import { WorkerThread } from './worker-thread.ts';
 
 export interface WorkerExecutorOptions {
@@ -58,15 +58,13 @@ export class WorkerExecutor implements Executor {
   }
 
   async run<Input, Output>(job: Job<Input, Output>, input: Input, options: RunOptions = {}): Promise<Output> {
-    const { signal, transfer = [], isLong = false, isLarge = false } = options;
+    const { signal, isLong = false, isLarge = false } = options;
     signal?.throwIfAborted();
     if (this.#isClosed) throw closed(job.name);
-    if (isLarge) return abandonable(this.#runLarge<Output>({ job: job.name, input }, options), signal);
+    if (isLarge) return abandonable(this.#runLarge(job, input, signal), signal);
     const thread = isLong ? this.#take() : await this.#turn(signal);
     if (this.#isClosed) throw closed(job.name);
-    const running = thread
-      .run<Output>({ job: job.name, input }, transfer)
-      .finally(() => (isLong ? this.#free(thread) : this.#next(thread)));
+    const running = thread.run(job, input).finally(() => (isLong ? this.#free(thread) : this.#next(thread)));
     return abandonable(running, signal);
   }
 
@@ -80,15 +78,15 @@ export class WorkerExecutor implements Executor {
   }
 
   /** Runs the job after all earlier large ones. */
-  #runLarge<Output>(message: JobMessage, { signal, transfer = [] }: RunOptions): Promise<Output> {
+  #runLarge<Input, Output>(job: Job<Input, Output>, input: Input, signal: AbortSignal | undefined): Promise<Output> {
     const done = this.#largeDone.then(async () => {
       signal?.throwIfAborted();
-      if (this.#isClosed) throw closed(message.job);
+      if (this.#isClosed) throw closed(job.name);
       const thread = this.#start();
       try {
-        return await thread.run<Output>(message, transfer);
+        return await thread.run(job, input);
       } finally {
-        await thread.end(closed(message.job));
+        await thread.end(closed(job.name));
       }
     });
     this.#largeDone = done.catch(() => {});

@@ -1,6 +1,6 @@
 /** A worker thread that runs one job at a time. It keeps the process alive only during a job. */
 import { Worker } from 'node:worker_threads';
-import { ExecutorError } from './executor.ts';
+import { ExecutorError, type Job } from './executor.ts';
 import type { ErrorCodec, JobMessage, OutcomeMessage } from './worker-messages.ts';
 
 export interface WorkerThreadOptions {
@@ -44,19 +44,20 @@ export class WorkerThread {
   }
 
   /** Rejects with the job's error or WORKER_DIED. */
-  run<Output>(message: JobMessage, transfer: readonly ArrayBuffer[]): Promise<Output> {
+  run<Input, Output>(job: Job<Input, Output>, input: Input): Promise<Output> {
     if (this.#job !== undefined) throw new Error(`the worker is busy with ${this.#job.name}`);
     return new Promise((resolve, reject) => {
-      this.#job = { name: message.job, resolve, reject };
+      this.#job = { name: job.name, resolve, reject };
       if (this.#isGone) {
         this.#fail(new Error('it had ended before'));
         return;
       }
       this.#worker.ref();
       try {
-        this.#worker.postMessage(message, [...transfer]);
+        const own = job.copy?.(input) ?? { input, transfer: [] };
+        this.#worker.postMessage({ job: job.name, input: own.input } satisfies JobMessage, [...own.transfer]);
       } catch (error) {
-        this.#take()?.reject(new Error(`the input of ${message.job} cannot be sent to a worker`, { cause: error }));
+        this.#take()?.reject(new Error(`the input of ${job.name} cannot be sent to a worker`, { cause: error }));
       }
     });
   }
