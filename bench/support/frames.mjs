@@ -24,7 +24,12 @@ export function batchOf({ recordBytes, records, batchBytes, compression = 'none'
   };
   let count =
     records ?? Math.max(1, Math.floor((batchBytes - BATCH_HEADER_BYTES) / (recordBytes + RECORD_OVERHEAD_BYTES)));
-  while (records === undefined && count > 1 && build(count, 'none').length > batchBytes) count--;
+  while (records === undefined && count > 1) {
+    const excess = build(count, 'none').length - batchBytes;
+    if (excess <= 0) break;
+    // No record is twice as large as its estimate, so this never takes away too many.
+    count -= Math.ceil(excess / (2 * (recordBytes + RECORD_OVERHEAD_BYTES)));
+  }
   return { batch: build(count, compression), records: count };
 }
 
