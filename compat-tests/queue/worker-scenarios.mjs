@@ -233,8 +233,12 @@ export function workerScenarios(kind, brokers, admin, queues) {
       await admin.setGroupConfig(jobs.name, 'share.record.lock.duration.ms', `${SHORT_LOCK_MS}`);
       const { child, exited, output } = await stuckWorker(jobs);
       child.kill('SIGSTOP');
+      const frozenAtMs = performance.now();
       const seen = watch(jobs.process(() => {}));
       await seen.has('completed', 1);
+      // The worker counts from the message's arrival, so its lock ends later than the broker's. Before that it would renew,
+      // and Apache Kafka confirms every renewal of a finished message.
+      await until('the end of the lock for the worker', () => performance.now() - frozenAtMs > SHORT_LOCK_MS);
       child.kill('SIGCONT');
       assert.deepEqual(await exited, [0, null]);
       assert.deepEqual([seen.values('completed'), output()], [[['v', 2]], 'started\nlost INVALID_RECORD_STATE\n']);
