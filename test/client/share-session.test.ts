@@ -1,5 +1,5 @@
 /** How a share session treats refusals, against a broker whose answers the test decides. */
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { ErrorCode } from '../../protocol/errors.ts';
 import { buildBatch } from '../../protocol/records/builder.ts';
 import type { shareAcknowledgeRequest } from '../../protocol/schema/79-share-acknowledge.ts';
@@ -50,7 +50,7 @@ async function holdingThree(errorFor: (ranges: string[]) => number) {
       await Promise.all([session.acknowledge(), clock.advance(0).then(() => clock.advance(100))]);
     return (await settled).map((each) => (each.status === 'fulfilled' ? 'ok' : each.reason.error));
   };
-  return { locks: deliveries.map(({ lock }) => lock), requests, results, session };
+  return { locks: deliveries.map(({ lock }) => lock), requests, results, session, clock };
 }
 
 test('one lock that the broker refuses does not fail the others of its request', async () => {
@@ -80,4 +80,14 @@ test('a broker that no longer leads has none of the locks', async () => {
   const { locks, results, session } = await holdingThree(() => ErrorCode.NOT_LEADER_OR_FOLLOWER);
   await results([locks[0]!.settle('accept')]);
   expect([session.lockCount, locks[2]!.refusal?.message]).toEqual([0, expect.stringContaining('no longer leads')]);
+});
+
+test('a renewal that is confirmed after the lock has ended does not bring it back', async () => {
+  const { locks, results, clock } = await holdingThree(() => {
+    // The process stands still, and then reads the answer before it runs its timers.
+    vi.spyOn(clock, 'monotonic').mockReturnValue(clock.monotonic() + 31_000);
+    return 0;
+  });
+  expect(await results([locks[0]!.renew()])).toEqual(['INVALID_RECORD_STATE']);
+  expect(locks[0]!.refusal?.message).toContain('it expired after 30000 ms');
 });

@@ -49,7 +49,7 @@ export class Lock {
     this.offset = offset;
     this.#clock = clock;
     this.#send = send;
-    this.extend(durationMs);
+    this.#lastFor(durationMs);
   }
 
   /** `share.record.lock.duration.ms`, as the leader last told it. */
@@ -87,13 +87,24 @@ export class Lock {
     else listener(this.#lostBecause);
   }
 
-  /** For the session: the leader has started the lock's time. */
+  /**
+   * For the session: the leader has confirmed a renewal. After the lock's end that proves nothing, because Apache Kafka
+   * also confirms the renewal of a message that another consumer has finished.
+   */
   extend(durationMs: number): void {
-    if (this.#lostBecause !== undefined) return;
+    if (this.#clock.monotonic() >= this.#expiresMs) this.#expire();
+    if (this.#lostBecause === undefined) this.#lastFor(durationMs);
+  }
+
+  #expire(): void {
+    this.lose(`it expired after ${this.#durationMs} ms`);
+  }
+
+  #lastFor(durationMs: number): void {
     this.#durationMs = durationMs;
     this.#expiresMs = this.#clock.monotonic() + durationMs;
     this.#timer?.cancel();
-    this.#timer = this.#clock.after(durationMs, () => this.lose(`it expired after ${durationMs} ms`));
+    this.#timer = this.#clock.after(durationMs, () => this.#expire());
   }
 
   /** For the session: the leader has stored an outcome. */

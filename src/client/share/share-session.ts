@@ -321,10 +321,11 @@ export class ShareSession {
         mustPause = this.#refused(list, error) || mustPause;
         continue;
       }
-      for (const { lock, type, resolve } of list) {
+      for (const { lock, type, resolve, reject } of list) {
         if (type === 'renew') lock.extend(answer.acquisitionLockTimeoutMs || lock.durationMs);
         else lock.confirm();
-        resolve();
+        if (type === 'renew' && lock.refusal !== undefined) reject(lock.refusal);
+        else resolve();
       }
     }
     if (mustPause) await new Promise<void>((resolve) => this.#cluster.ports.clock.after(RETRY_MS, resolve));
