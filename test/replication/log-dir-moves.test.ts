@@ -281,6 +281,24 @@ describe('a move to another log dir', () => {
     await lives.logs.close();
   });
 
+  it('lets the broker start if the disk fails on which the start completes a move', async () => {
+    const lives = new Lives(false, 1);
+    await lives.begin();
+    const log = await lives.logs.getOrCreate(ORDERS, TOPIC_ID, IDS.get('/a'));
+    const acknowledged: string[] = [];
+    await write(log, acknowledged, 5);
+    lives.onAssign = () => lives.fs.powerOffAfter(0);
+    await lives.moves.begin(ORDERS, '/b');
+    await lives.moved();
+    await lives.moves.stop();
+    lives.fs.inject({ operation: 'rename', path: /^\/b\/orders-0/, code: 'EIO' });
+    lives.fs.crash();
+    await lives.begin();
+    expect(lives.logs.directories().map(({ isOffline }) => isOffline)).toEqual([false, true]);
+    expect(await valuesOf(lives.log)).toEqual(acknowledged);
+    await lives.logs.close();
+  });
+
   it('knows the records that damage has taken, so that they are still repaired', async () => {
     const lives = new Lives(false, 1);
     await lives.begin();

@@ -169,7 +169,12 @@ export class LogDiscovery {
       return;
     }
     const assigned = assignedDirectory?.(topicId, topicPartition);
-    await futures.adopt({ topicPartition, topicId, home, directory }, assigned !== undefined && assigned === home.id);
+    try {
+      await futures.adopt({ topicPartition, topicId, home, directory }, assigned !== undefined && assigned === home.id);
+    } catch (error) {
+      // A dir that has failed is offline already, and the broker starts without it.
+      if (!(error instanceof KafkaError && error.error === 'KAFKA_STORAGE_ERROR')) throw error;
+    }
   }
 
   /**
