@@ -44,3 +44,16 @@ test.each(['remove', 'close'] as const)(
     await compacted.close();
   },
 );
+
+test('a flush succeeds if the deleted files are replaced while it waits to open them', async () => {
+  const fs = new MemoryFileSystem({ now: () => NOW });
+  await fs.makeDirectory(DIRECTORY);
+  const storage = { fs, indexes: new IndexCache(), files: new OpenFiles(10), directory: DIRECTORY };
+  const old = new Segment({ storage, baseOffset: 0, createdMs: NOW });
+  await old.write([Buffer.from('old')], 0);
+  await old.changeSuffix('.deleted');
+  await old.close();
+  const compacted = new Segment({ storage, baseOffset: 0, createdMs: NOW });
+  const [flushed] = await Promise.allSettled([old.sync(), compacted.changeSuffix('.deleted')]);
+  expect(flushed.status).toBe('fulfilled');
+});

@@ -78,7 +78,7 @@ export class SegmentFiles {
   }
 
   remove(): Promise<void> {
-    if (this.isGone) return Promise.resolve();
+    if (this.#isGone) return Promise.resolve();
     if (this.#suffix === '.deleted') this.storage.deleted?.delete(this.baseOffset);
     const paths = SUFFIXES.map((file) => this.path(file));
     return this.inTurn(async () => {
@@ -87,7 +87,7 @@ export class SegmentFiles {
   }
 
   /** The files were removed, or replaced by those of the segment that compaction made of this one. */
-  get isGone(): boolean {
+  get #isGone(): boolean {
     return this.#suffix === '.deleted' && this.storage.deleted?.get(this.baseOffset) !== this;
   }
 
@@ -97,7 +97,7 @@ export class SegmentFiles {
       const renamed = this.#renamed;
       await renamed;
       await this.storage.moving;
-      if (this.isGone) throw Object.assign(new Error(`${this.path('.log')} was deleted`), { code: 'ENOENT' });
+      if (this.#isGone) throw Object.assign(new Error(`${this.path('.log')} was deleted`), { code: 'ENOENT' });
       const { directory } = this.storage;
       try {
         return await go();
@@ -106,6 +106,15 @@ export class SegmentFiles {
         await this.storage.moving;
         if (renamed === this.#renamed && directory === this.storage.directory) throw error;
       }
+    }
+  }
+
+  /** Runs `go`, which need not succeed if the files are removed before or meanwhile. */
+  async unlessGone(go: () => Promise<void>): Promise<void> {
+    try {
+      if (!this.#isGone) await go();
+    } catch (error) {
+      if (codeOf(error) !== 'ENOENT' || !this.#isGone) throw error;
     }
   }
 

@@ -404,7 +404,7 @@ export class Segment {
   }
 
   async sync(): Promise<void> {
-    if (this.#isMade && !this.#files.isGone) await this.use((file) => file.sync());
+    if (this.#isMade) await this.#files.unlessGone(() => this.use((file) => file.sync()));
   }
 
   /** Renames the files. Open files stay usable. */
