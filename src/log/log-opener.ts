@@ -99,14 +99,13 @@ export class LogOpener {
       wasCleanlyClosed: home.wasCleanlyClosed,
       keptWrites: home.keptWrites,
       wasCompacted: home.cleanerOffset(topicPartition) !== undefined,
-      onTruncation: async (lastSegmentOffset, recoveryPoint, endOffset) => {
-        // After a crash, a stored start above the new end would delete what was appended since.
-        if (home.logStart(topicPartition) > endOffset) await home.setLogStart(topicPartition, endOffset);
+      onTruncation: async (lastSegmentOffset, recoveryPoint) => {
         if ((home.cleanerOffset(topicPartition) ?? 0) > lastSegmentOffset) {
           await home.setCleanerOffset(topicPartition, lastSegmentOffset);
         }
         await home.lowerRecoveryPoint(topicPartition, recoveryPoint, () => recoveryPoints(this.#options.logsIn(home)));
       },
+      onTruncated: (logStartOffset) => home.lowerLogStart(topicPartition, logStartOffset),
       tailBudget: this.#tailBudget,
       indexCache: this.#indexCache,
       openFiles: this.#openFiles,

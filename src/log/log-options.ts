@@ -36,8 +36,10 @@ export interface LogOptions {
   readonly refusesDamage?: boolean;
   /** Whether the log was ever compacted. Its offsets then have gaps, whatever its policy is now. */
   readonly wasCompacted?: boolean;
-  /** Called before a truncation, with the base offset of the future last segment, the new recovery point and the new end. */
-  readonly onTruncation?: (lastSegmentOffset: number, recoveryPoint: number, endOffset: number) => Promise<void>;
+  /** Called before a truncation, with the base offset of the future last segment and the new recovery point. */
+  readonly onTruncation?: (lastSegmentOffset: number, recoveryPoint: number) => Promise<void>;
+  /** Called after a truncation, which may have lowered the log's start. Appends wait for it. */
+  readonly onTruncated?: (logStartOffset: number) => Promise<void>;
   /** The directory was just created. */
   readonly isNew?: boolean;
   /** `producer.id.expiration.ms` */

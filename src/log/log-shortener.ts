@@ -95,9 +95,10 @@ export class LogShortener {
       await log.betweenFlushes(async () => {
         // The recovery point must be below the end of the future last segment, whose index files will contain too much.
         log.recoveryPoint = Math.min(log.recoveryPoint, Math.max(lastSegmentOffset, offset - 1));
-        await this.#options.onTruncation?.(lastSegmentOffset, log.recoveryPoint, offset);
+        await this.#options.onTruncation?.(lastSegmentOffset, log.recoveryPoint);
         await cut();
         await this.#endAt(offset);
+        await this.#options.onTruncated?.(log.logStartOffset);
       });
     } finally {
       // Copies and compactions that began meanwhile have seen records that are gone now.

@@ -199,6 +199,12 @@ export class LogDirectory {
     if (this.recoveryPoint(tp) > offset) await this.writeRecoveryPoints(entries);
   }
 
+  /** Call it before writing to a log that was truncated. After a crash, a higher stored start would hide the new records. */
+  async lowerLogStart(tp: TopicPartition, offset: number): Promise<void> {
+    await this.#writes.get(LOG_STARTS);
+    if (this.logStart(tp) > offset) await this.setLogStart(tp, offset);
+  }
+
   /** Marks the dir as complete, so that the next start does not scan it. */
   async markCleanlyClosed(brokerEpoch: number): Promise<void> {
     await this.#fs.replaceFile(`${this.path}/${CLEAN_SHUTDOWN}`, formatCleanShutdown(brokerEpoch));
