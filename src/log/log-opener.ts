@@ -105,7 +105,7 @@ export class LogOpener {
         }
         await home.lowerRecoveryPoint(topicPartition, recoveryPoint, () => recoveryPoints(this.#options.logsIn(home)));
       },
-      onTruncated: (logStartOffset) => home.lowerLogStart(topicPartition, logStartOffset),
+      lowerStoredStart: (offset) => home.lowerLogStart(topicPartition, offset),
       tailBudget: this.#tailBudget,
       indexCache: this.#indexCache,
       openFiles: this.#openFiles,

@@ -38,8 +38,8 @@ export interface LogOptions {
   readonly wasCompacted?: boolean;
   /** Called before a truncation, with the base offset of the future last segment and the new recovery point. */
   readonly onTruncation?: (lastSegmentOffset: number, recoveryPoint: number) => Promise<void>;
-  /** Called after a truncation, which may have lowered the log's start. Appends wait for it. */
-  readonly onTruncated?: (logStartOffset: number) => Promise<void>;
+  /** Resolves when the log start on disk is at most `offset`. */
+  readonly lowerStoredStart?: (offset: number) => Promise<void>;
   /** The directory was just created. */
   readonly isNew?: boolean;
   /** `producer.id.expiration.ms` */

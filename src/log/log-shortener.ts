@@ -85,6 +85,7 @@ export class LogShortener {
 
   /**
    * Lowers the recovery point on disk before anything is removed, so that the log is checked after a crash in between.
+   * The stored start is lowered too, or the log would begin again above its end, and skip records of its leader.
    * Also waits for background work on sealed segments, one of which may become the active one.
    */
   async #truncate(offset: number, lastSegmentOffset: number, cut: () => Promise<void>): Promise<void> {
@@ -96,9 +97,11 @@ export class LogShortener {
         // The recovery point must be below the end of the future last segment, whose index files will contain too much.
         log.recoveryPoint = Math.min(log.recoveryPoint, Math.max(lastSegmentOffset, offset - 1));
         await this.#options.onTruncation?.(lastSegmentOffset, log.recoveryPoint);
+        await this.#options.lowerStoredStart?.(offset);
         await cut();
         await this.#endAt(offset);
-        await this.#options.onTruncated?.(log.logStartOffset);
+        // A checkpoint may have stored the old start meanwhile, and a tiered log may now start below `offset`.
+        await this.#options.lowerStoredStart?.(log.logStartOffset);
       });
     } finally {
       // Copies and compactions that began meanwhile have seen records that are gone now.

@@ -39,18 +39,19 @@ it('does not hide new records, although a checkpoint was written during the trun
   expect(await readAll(await afterKill())).toEqual([[3, 'new']]);
 });
 
-it('keeps deleted records away if the broker is killed before the file is cut', async () => {
+it('lets a follower continue at the new end if the broker is killed right after the file was cut', async () => {
   const { disk, log, afterKill } = await startingAt8();
+  let isCut = false;
   await new Promise<void>((resolve) => {
     disk.before = async (operation) => {
-      if (operation !== 'truncate') return;
-      resolve();
-      await new Promise(() => {});
+      if (isCut) await new Promise(() => resolve());
+      isCut = operation === 'truncate';
     };
     void log.truncateTo(3);
   });
   disk.before = async () => {};
-  expect((await readAll(await afterKill())).map(([offset]) => offset)).toEqual([8, 9]);
+  const { logStartOffset, logEndOffset } = await afterKill();
+  expect([logStartOffset, logEndOffset]).toEqual([3, 3]);
 });
 
 it("is the leader's after a follower has begun again behind the tier", async () => {

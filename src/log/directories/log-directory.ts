@@ -199,7 +199,7 @@ export class LogDirectory {
     if (this.recoveryPoint(tp) > offset) await this.writeRecoveryPoints(entries);
   }
 
-  /** Call it before writing to a log that was truncated. After a crash, a higher stored start would hide the new records. */
+  /** For a truncation. After a crash, a higher stored start would hide the records that were appended since. */
   async lowerLogStart(tp: TopicPartition, offset: number): Promise<void> {
     await this.#writes.get(LOG_STARTS);
     if (this.logStart(tp) > offset) await this.setLogStart(tp, offset);
