@@ -8,5 +8,8 @@ export async function inParallel<T>(
   const worker = async (): Promise<void> => {
     while (next < items.length) await run(items[next++]!);
   };
-  await Promise.all(Array.from({ length: Math.min(width, items.length) }, worker));
+  const workers = Array.from({ length: Math.min(width, items.length) }, worker);
+  // After a failure too, nothing may still run when the caller goes on.
+  await Promise.allSettled(workers);
+  await Promise.all(workers);
 }

@@ -281,20 +281,30 @@ describe('a move to another log dir', () => {
     await lives.logs.close();
   });
 
-  it('lets the broker start if the disk fails on which the start completes a move', async () => {
+  it.each([
+    ['/b', '/a', { operation: 'rename', path: /^\/b\/orders-0/, code: 'EIO' }],
+    ['/a', '/b', { operation: 'read', path: /^\/a\/orders-1.*-future/, code: 'EIO' }],
+  ] as const)('is served although %s fails at the start that would complete it', async (_, healthy, fault) => {
     const lives = new Lives(false, 1);
     await lives.begin();
     const log = await lives.logs.getOrCreate(ORDERS, TOPIC_ID, IDS.get('/a'));
+    // A start reads this after the logs of `/a`.
+    await lives.fs.makeDirectory(`/a/orders-1.${'0'.repeat(32)}-future`);
     const acknowledged: string[] = [];
     await write(log, acknowledged, 5);
     lives.onAssign = () => lives.fs.powerOffAfter(0);
     await lives.moves.begin(ORDERS, '/b');
     await lives.moved();
     await lives.moves.stop();
-    lives.fs.inject({ operation: 'rename', path: /^\/b\/orders-0/, code: 'EIO' });
+    const repair = lives.fs.inject(fault);
     lives.fs.crash();
     await lives.begin();
-    expect(lives.logs.directories().map(({ isOffline }) => isOffline)).toEqual([false, true]);
+    expect(lives.logs.directories().flatMap(({ path, isOffline }) => (isOffline ? [] : [path]))).toEqual([healthy]);
+    // A log that has a copy is not compacted.
+    expect([lives.log.directory, lives.logs.futures.get(ORDERS)]).toEqual([`${healthy}/orders-0`, undefined]);
+    await write(lives.log, acknowledged, 2);
+    repair();
+    await lives.crash();
     expect(await valuesOf(lives.log)).toEqual(acknowledged);
     await lives.logs.close();
   });

@@ -146,11 +146,13 @@ export class FutureLogs {
     if (current === undefined) {
       await this.#putInPlace(undefined, held);
     } else if (isAssigned && contains(held.log, current.log)) {
-      await current.log.handOver(async () => {
+      const replace = async (): Promise<Log> => {
         copyState(current.log, held.log);
         await this.#putInPlace(current, held);
         return held.log;
-      });
+      };
+      // A log whose dir has failed refuses to hand over, and has no appends to pass on.
+      await (current.home.isOffline ? replace() : current.log.handOver(replace));
       await this.#discard(current);
     } else {
       // If the active log lost records in a crash or a truncation, the copy must lose them, too.

@@ -172,8 +172,9 @@ export class LogDiscovery {
     try {
       await futures.adopt({ topicPartition, topicId, home, directory }, assigned !== undefined && assigned === home.id);
     } catch (error) {
-      // A dir that has failed is offline already, and the broker starts without it.
-      if (!(error instanceof KafkaError && error.error === 'KAFKA_STORAGE_ERROR')) throw error;
+      if (!home.isOffline) throw error;
+      // The broker starts without the dir that has failed.
+      await futures.end(topicPartition);
     }
   }
 
