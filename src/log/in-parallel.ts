@@ -1,4 +1,4 @@
-/** Calls `run` for every item, at most `width` at the same time. Rejects with the first failure. */
+/** Calls `run` for every item, at most `width` at the same time. Rejects with the first failure, when nothing runs any more. */
 export async function inParallel<T>(
   items: readonly T[],
   width: number,
@@ -9,7 +9,5 @@ export async function inParallel<T>(
     while (next < items.length) await run(items[next++]!);
   };
   const workers = Array.from({ length: Math.min(width, items.length) }, worker);
-  // After a failure too, nothing may still run when the caller goes on.
-  await Promise.allSettled(workers);
-  await Promise.all(workers);
+  await Promise.all(workers).finally(() => Promise.allSettled(workers));
 }

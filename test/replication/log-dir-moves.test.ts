@@ -309,6 +309,44 @@ describe('a move to another log dir', () => {
     await lives.logs.close();
   });
 
+  it('does not go back to an old log that is found again, after all records of the moved one were deleted', async () => {
+    const lives = new Lives(false, 1);
+    await lives.begin();
+    await write(await lives.logs.getOrCreate(ORDERS, TOPIC_ID, IDS.get('/a')), [], 5);
+    lives.fs.inject({ operation: 'rename', path: /^\/a\/orders-0/, code: 'EIO', times: 1 });
+    await lives.moves.begin(ORDERS, '/b');
+    while (!lives.logs.directories()[0]!.isOffline) await turn();
+    await lives.moves.stop();
+    await write(lives.log, [], 5);
+    lives.log.updateHighWatermark(10);
+    lives.log.incrementLogStartOffset(10);
+    await lives.log.deleteOldSegments();
+    await lives.logs.close();
+    await lives.begin();
+    expect([lives.log.directory, lives.log.logEndOffset]).toEqual(['/b/orders-0', 10]);
+    await lives.logs.close();
+  });
+
+  it.each([
+    ['continues', 5, 10],
+    ['begins again', 15, 0],
+  ])('%s at a start if its copy ends at 10 and the log is compacted up to %i', async (_, compactedTo, copyEnd) => {
+    const lives = new Lives(false, 1);
+    await lives.begin();
+    const log = await lives.logs.getOrCreate(ORDERS, TOPIC_ID, IDS.get('/a'));
+    await write(log, [], 10);
+    lives.bytesPerSecond = 1;
+    await lives.moves.begin(ORDERS, '/b');
+    while (lives.logs.futures.get(ORDERS)!.log.logEndOffset < 10) await turn();
+    await lives.moves.stop();
+    await write(log, [], 10);
+    await lives.logs.close();
+    await lives.fs.writeFile('/a/cleaner-offset-checkpoint', `0\n1\norders 0 ${compactedTo}\n`);
+    await lives.begin();
+    expect(lives.logs.futures.get(ORDERS)!.log.logEndOffset).toBe(copyEnd);
+    await lives.logs.close();
+  });
+
   it('knows the records that damage has taken, so that they are still repaired', async () => {
     const lives = new Lives(false, 1);
     await lives.begin();

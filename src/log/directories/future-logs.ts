@@ -155,8 +155,10 @@ export class FutureLogs {
       await (current.home.isOffline ? replace() : current.log.handOver(replace));
       await this.#discard(current);
     } else {
+      // While the copy's dir was offline, compaction may have removed tombstones of keys that the copy has.
+      const mayLackTombstones = (current.home.cleanerOffset(topicPartition) ?? 0) > held.log.logEndOffset;
       // If the active log lost records in a crash or a truncation, the copy must lose them, too.
-      await held.log.truncateTo(commonEnd(held.log, current.log));
+      await held.log.truncateTo(mayLackTombstones ? 0 : commonEnd(held.log, current.log));
       logger.info({ log: name, from: current.home.path, to: home.path }, 'a move between log dirs continues');
     }
   }
