@@ -43,6 +43,9 @@ export default defineConfig({
     globalSetup: ['scripts/ensure-built.mjs'],
     // Processes, not threads: tests send signals and load native modules.
     pool: 'forks',
+    // V8 optimizes only code that is 15 times as hot as usual, which saves a sixth of the time: most code of a test runs
+    // briefly. Later versions of Node refuse this flag.
+    execArgv: process.versions.node.startsWith('20.') ? ['--interrupt-budget=1000000'] : [],
     // Each process keeps the modules that it has loaded, and what was compiled of them: 220 s for all files where new ones
     // for each took 370 s.
     isolate: false,
