@@ -3,6 +3,11 @@
  * those of its broker listeners. SASL listeners pass requests on only after authentication. Kafka's `ControllerApis` and
  * `KafkaApis`.
  */
+import { saslHandshakeRequest } from '../../../protocol/schema/17-sasl-handshake.ts';
+import { apiVersionsRequest } from '../../../protocol/schema/18-api-versions.ts';
+import { saslAuthenticateRequest } from '../../../protocol/schema/36-sasl-authenticate.ts';
+import { describeQuorumRequest } from '../../../protocol/schema/55-describe-quorum.ts';
+import { describeClusterRequest } from '../../../protocol/schema/60-describe-cluster.ts';
 import type { ListenerType } from '../../../protocol/schema/table.ts';
 import type { ControllerContext } from '../../handlers/context.ts';
 import { brokerHandlers, controllerHandlers } from '../../handlers/table.ts';
@@ -58,8 +63,16 @@ export async function controllerApis(node: NodeParts, parts: ApisParts): Promise
 
 type BeforeMetadata = Omit<NodeParts, 'metadata' | 'authorizer' | 'quotas' | 'audit'>;
 
-/** Logins, ApiVersions, DescribeQuorum and DescribeCluster. All other requests wait. */
-const SERVED_WHILE_NEW: ReadonlySet<number> = new Set([17, 18, 36, 55, 60]);
+/** All other requests wait. */
+const SERVED_WHILE_NEW: ReadonlySet<number | undefined> = new Set(
+  [
+    saslHandshakeRequest,
+    apiVersionsRequest,
+    saslAuthenticateRequest,
+    describeQuorumRequest,
+    describeClusterRequest,
+  ].map(({ apiKey }) => apiKey),
+);
 
 /** The APIs for other new controllers, while this one belongs to no cluster. */
 export async function newControllerApis(
