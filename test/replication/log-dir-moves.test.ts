@@ -309,7 +309,7 @@ describe('a move to another log dir', () => {
     await lives.logs.close();
   });
 
-  it('does not go back to an old log that is found again, after all records of the moved one were deleted', async () => {
+  it.each([5, 10])('does not go back to the old log after all %i records were deleted', async (end) => {
     const lives = new Lives(false, 1);
     await lives.begin();
     await write(await lives.logs.getOrCreate(ORDERS, TOPIC_ID, IDS.get('/a')), [], 5);
@@ -317,20 +317,21 @@ describe('a move to another log dir', () => {
     await lives.moves.begin(ORDERS, '/b');
     while (!lives.logs.directories()[0]!.isOffline) await turn();
     await lives.moves.stop();
-    await write(lives.log, [], 5);
-    lives.log.updateHighWatermark(10);
-    lives.log.incrementLogStartOffset(10);
+    await write(lives.log, [], end - 5);
+    lives.log.updateHighWatermark(end);
+    lives.log.incrementLogStartOffset(end);
     await lives.log.deleteOldSegments();
     await lives.logs.close();
     await lives.begin();
-    expect([lives.log.directory, lives.log.logEndOffset]).toEqual(['/b/orders-0', 10]);
+    expect([lives.log.directory, lives.log.logEndOffset]).toEqual(['/b/orders-0', end]);
     await lives.logs.close();
   });
 
   it.each([
-    ['continues', 5, 10],
-    ['begins again', 15, 0],
-  ])('%s at a start if its copy ends at 10 and the log is compacted up to %i', async (_, compactedTo, copyEnd) => {
+    ['continues', 10, 5, 10],
+    ['begins again', 10, 15, 0],
+    ['begins again', 4, 8, 0],
+  ])('%s if the copy matches up to %i and the log is compacted up to %i', async (_, matches, compactedTo, copyEnd) => {
     const lives = new Lives(false, 1);
     await lives.begin();
     const log = await lives.logs.getOrCreate(ORDERS, TOPIC_ID, IDS.get('/a'));
@@ -339,7 +340,8 @@ describe('a move to another log dir', () => {
     await lives.moves.begin(ORDERS, '/b');
     while (lives.logs.futures.get(ORDERS)!.log.logEndOffset < 10) await turn();
     await lives.moves.stop();
-    await write(log, [], 10);
+    await log.truncateTo(matches);
+    for (let i = 0; i < 10; i++) await append(log, batch(['new']), 'client', 1);
     await lives.logs.close();
     await lives.fs.writeFile('/a/cleaner-offset-checkpoint', `0\n1\norders 0 ${compactedTo}\n`);
     await lives.begin();

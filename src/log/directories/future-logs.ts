@@ -155,10 +155,12 @@ export class FutureLogs {
       await (current.home.isOffline ? replace() : current.log.handOver(replace));
       await this.#discard(current);
     } else {
-      // While the copy's dir was offline, compaction may have removed tombstones of keys that the copy has.
-      const mayLackTombstones = (current.home.cleanerOffset(topicPartition) ?? 0) > held.log.logEndOffset;
       // If the active log lost records in a crash or a truncation, the copy must lose them, too.
-      await held.log.truncateTo(mayLackTombstones ? 0 : commonEnd(held.log, current.log));
+      const end = Math.min(held.log.logEndOffset, commonEnd(held.log, current.log));
+      // If the copy's dir was offline, compaction may have removed tombstones of keys that the copy has. No file tells
+      // whether it was, so the copy begins again.
+      const mayLackTombstones = (current.home.cleanerOffset(topicPartition) ?? 0) > end;
+      await held.log.truncateTo(mayLackTombstones ? 0 : end);
       logger.info({ log: name, from: current.home.path, to: home.path }, 'a move between log dirs continues');
     }
   }

@@ -152,7 +152,7 @@ export class LogDiscovery {
     const [named, other] = assigned === found.home.id ? [found, loaded] : [loaded, found];
     // An empty log or an older copy must not hide the additional records of the other one.
     const isBehind =
-      other.log.logEndOffset >= named.log.logEndOffset &&
+      other.log.logEndOffset > named.log.logEndOffset &&
       !holdsAllOf(named.log, other.log) &&
       holdsAllOf(other.log, named.log);
     const [right, spare] = isBehind ? [other, named] : [named, other];
