@@ -27,6 +27,7 @@ const { values: options } = parseArgs({
   options: { turns: { type: 'string', default: 'kafka,samsa,kafka,samsa' }, plugin: { type: 'string' } },
   strict: false,
 });
+const REQUEST_TIMED_OUT = 7;
 const TOPIC = 'tiered-orders';
 const PARTITIONS = [0, 1];
 const FIRST_TIMESTAMP = 1_700_000_000_000;
@@ -70,9 +71,9 @@ try {
       if (turn === 0) await create(raw);
       else
         await step(`${NAMES[kind]} reads what ${NAMES[turns[turn - 1]]} has tiered, and answers the same`, () =>
-          check(raw),
+          check(raw, kind),
         );
-      if (turn < turns.length - 1) await step(`${NAMES[kind]} tiers more, and reads it`, () => write(raw, turn));
+      if (turn < turns.length - 1) await step(`${NAMES[kind]} tiers more, and reads it`, () => write(raw, turn, kind));
     } finally {
       raw.close();
       await broker.stop();
@@ -133,7 +134,7 @@ async function ready(raw) {
   }
 }
 
-async function check(raw) {
+async function check(raw, kind) {
   await ready(raw);
   // Kafka learns its highest remote offset in the background.
   for (const partition of PARTITIONS) {
@@ -144,11 +145,11 @@ async function check(raw) {
     );
   }
   await checkValues(raw);
-  assert.deepEqual(await answersOf(raw), lastAnswers);
+  assert.deepEqual(await answersOf(raw, kind), lastAnswers);
 }
 
 /** Writes about four segments to each partition. Aborted transactions end in later segments than they begin in. */
-async function write(raw, turn) {
+async function write(raw, turn, kind) {
   const request = (...asked) => raw.request(...asked);
   const send = async (producer, size) => {
     const values = [0, 1, 2].map((at) => `${batchCount}.${at} `.padEnd(size, `${producer.transactionalId} `));
@@ -180,7 +181,7 @@ async function write(raw, turn) {
   const isTiered = () => PARTITIONS.every((partition) => logsIn(join(data, `${TOPIC}-${partition}`)).length === 1);
   await until('all closed segments to leave the disk', isTiered, limitMs);
   await checkValues(raw);
-  lastAnswers = await answersOf(raw);
+  lastAnswers = await answersOf(raw, kind);
   assert.ok(lastAnswers.offsets['0 earliestLocal'].offset > 0);
 }
 
@@ -200,12 +201,23 @@ async function checkValues(raw) {
     await until(`all values of partition ${partition}`, () => hasAll(partition), limitMs);
 }
 
-async function answersOf(raw) {
+/** Now and then Apache Kafka answers a search in the store with REQUEST_TIMED_OUT at once. Its clients ask again. Samsa must not need that. */
+async function offsetAt(raw, kind, partition, mark) {
+  let answer;
+  const isAnswered = async () => {
+    answer = await listOffset(raw, TOPIC, partition, mark);
+    return kind === 'samsa' || answer.errorCode !== REQUEST_TIMED_OUT;
+  };
+  await until(`the offset of ${mark} in partition ${partition}`, isAnswered, limitMs);
+  return answer;
+}
+
+async function answersOf(raw, kind) {
   const times = Array.from({ length: Math.ceil(batchCount / 7) }, (_, at) => FIRST_TIMESTAMP + 7000 * at - 500);
   const offsets = {};
   for (const partition of PARTITIONS) {
     for (const [name, mark] of [...Object.entries(MARKS), ...times.map((time) => [time, time])]) {
-      const { errorCode, offset, timestamp, leaderEpoch } = await listOffset(raw, TOPIC, partition, mark);
+      const { errorCode, offset, timestamp, leaderEpoch } = await offsetAt(raw, kind, partition, mark);
       // The end of the log has the epoch of the current leader.
       offsets[`${partition} ${name}`] = {
         errorCode,
