@@ -7,7 +7,7 @@ import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } fro
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { ensureInstalled, root } from '../scripts/bootstrap.mjs';
-import { freePort } from './support/broker.mjs';
+import { freePort } from './support/ports.mjs';
 import { until } from './support/scenarios.mjs';
 import { run } from './support/tools.mjs';
 

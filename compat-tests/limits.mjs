@@ -16,7 +16,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ensureBuilt, ensureInstalled, root } from '../scripts/bootstrap.mjs';
 import { performance as measure } from './java/tools.mjs';
-import { freePort, startSamsa } from './support/broker.mjs';
+import { startSamsa } from './support/broker.mjs';
+import { freePort } from './support/ports.mjs';
 import { fresh } from './support/scenarios.mjs';
 import { javaClassPath } from './support/tools.mjs';
 

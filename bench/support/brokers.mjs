@@ -3,8 +3,9 @@ import { spawn } from 'node:child_process';
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
-import { freePort, startSamsa } from '../../compat-tests/support/broker.mjs';
+import { startSamsa } from '../../compat-tests/support/broker.mjs';
 import { startKafka } from '../../compat-tests/support/kafka.mjs';
+import { freePort } from '../../compat-tests/support/ports.mjs';
 import { TOPIC } from '../limit-client.mjs';
 import { Topics } from './topics.mjs';
 

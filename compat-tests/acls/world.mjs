@@ -1,7 +1,8 @@
 /** A broker with an authorizer, Samsa or Apache Kafka, and the topics, groups, transactions and tokens that the cases ask for. */
 import { buildBatch } from '../../dist/protocol/index.js';
-import { freePort, startSamsa } from '../support/broker.mjs';
+import { startSamsa } from '../support/broker.mjs';
 import { startKafka } from '../support/kafka.mjs';
+import { freePort } from '../support/ports.mjs';
 import { Raw } from '../support/raw.mjs';
 import { until } from '../support/scenarios.mjs';
 import { coordinatorReady, joining } from '../support/streams-member.mjs';

@@ -9,9 +9,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { ensureBuilt, ensureInstalled } from '../../scripts/bootstrap.mjs';
-import { freePort, startSamsa } from '../support/broker.mjs';
+import { startSamsa } from '../support/broker.mjs';
 import { loggingJvm, quickJvm } from '../support/jvm.mjs';
 import { startKafka } from '../support/kafka.mjs';
+import { freePort } from '../support/ports.mjs';
 import { adminClassPath } from '../support/tools.mjs';
 import { knownDifferences } from './known-differences.mjs';
 

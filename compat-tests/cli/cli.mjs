@@ -10,8 +10,9 @@ import { join } from 'node:path';
 import { generate } from 'selfsigned';
 import { ensureBuilt, ensureInstalled, root } from '../../scripts/bootstrap.mjs';
 import { runTool, tool } from '../java/tools.mjs';
-import { freePort, startSamsa } from '../support/broker.mjs';
+import { startSamsa } from '../support/broker.mjs';
 import { startKafka } from '../support/kafka.mjs';
+import { freePort } from '../support/ports.mjs';
 
 const limitMs = 60_000;
 const oauth = ['security.protocol=SASL_PLAINTEXT', 'sasl.mechanism=OAUTHBEARER', 'sasl.oauthbearer.token=x'].flatMap(

@@ -9,7 +9,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ensureBuilt, ensureInstalled } from '../../scripts/bootstrap.mjs';
 import { runTool, tool } from '../java/tools.mjs';
-import { freePort, startSamsa } from '../support/broker.mjs';
+import { startSamsa } from '../support/broker.mjs';
+import { freePort } from '../support/ports.mjs';
 
 const limitMs = 60_000;
 

@@ -5,9 +5,9 @@
 import assert from 'node:assert/strict';
 import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { freePort } from '../support/broker.mjs';
 import { startBrokerOn } from '../support/broker-on.mjs';
 import { quorumSetting, startKafka } from '../support/kafka.mjs';
+import { freePort } from '../support/ports.mjs';
 import { Raw } from '../support/raw.mjs';
 import { RawProducer, settled } from '../support/raw-producer.mjs';
 import { committedValues } from '../support/read-committed.mjs';

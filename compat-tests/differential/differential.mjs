@@ -10,8 +10,9 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import { ensureBuilt, ensureInstalled } from '../../scripts/bootstrap.mjs';
-import { freePort, startSamsa } from '../support/broker.mjs';
+import { startSamsa } from '../support/broker.mjs';
 import { startKafka } from '../support/kafka.mjs';
+import { freePort } from '../support/ports.mjs';
 import { Raw } from '../support/raw.mjs';
 import { knownDifferences } from './known-differences.mjs';
 import { script } from './script.mjs';

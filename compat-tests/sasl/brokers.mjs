@@ -1,6 +1,7 @@
 /** A broker that asks who its clients are, Samsa or Apache Kafka, on listeners of three kinds beside an open one. */
-import { freePort, startSamsa } from '../support/broker.mjs';
+import { startSamsa } from '../support/broker.mjs';
 import { startKafka } from '../support/kafka.mjs';
+import { freePort } from '../support/ports.mjs';
 
 const module = (name) => `org.apache.kafka.common.security.${name} required`;
 export const users = { alice: "alice's secret", bob: 'bob' };

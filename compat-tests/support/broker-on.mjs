@@ -2,8 +2,9 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { freePort, startSamsa } from './broker.mjs';
+import { startSamsa } from './broker.mjs';
 import { startKafka } from './kafka.mjs';
+import { freePort } from './ports.mjs';
 
 /** @param kind `samsa` or `kafka`; the directory is formatted when it is empty, and kept */
 export async function startBrokerOn(kind, data, { settings = [], port } = {}) {

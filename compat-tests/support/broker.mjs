@@ -1,10 +1,11 @@
 /** A Samsa broker as its own process, on a free port, with its data in a temporary folder. */
 import { spawn } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
-import { connect, createServer } from 'node:net';
+import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { root } from '../../scripts/bootstrap.mjs';
+import { freePort } from './ports.mjs';
 
 const limitMs = 15_000;
 
@@ -78,15 +79,6 @@ export async function startSamsa({
       if (code !== 0) throw new Error(`the broker stopped with ${signal ?? `exit code ${code}`}:\n${log()}`);
     },
   };
-}
-
-/** A port of the loopback interface that nothing listens on. */
-export async function freePort() {
-  const server = createServer();
-  await new Promise((resolve) => server.listen(0, '127.0.0.1', resolve));
-  const { port } = server.address();
-  await new Promise((resolve) => server.close(resolve));
-  return port;
 }
 
 /** Sends ApiVersions version 0 and waits for any answer. */

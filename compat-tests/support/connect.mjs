@@ -2,8 +2,8 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { freePort } from './broker.mjs';
 import { startJavaProcess } from './java-process.mjs';
+import { freePort } from './ports.mjs';
 import { restOf } from './rest.mjs';
 import { connectClassPath } from './tools.mjs';
 

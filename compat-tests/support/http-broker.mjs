@@ -1,5 +1,6 @@
 /** A Samsa broker that serves HTTP as well. */
-import { freePort, startSamsa } from './broker.mjs';
+import { startSamsa } from './broker.mjs';
+import { freePort } from './ports.mjs';
 import { until } from './scenarios.mjs';
 
 /** Settings by which HTTP wants a login, and alice's password is `secret`. */
@@ -16,7 +17,7 @@ export async function startSamsaWithHttp({ url, settings = [], ...how } = {}) {
     await until('HTTP to be ready', async () => (await fetch(`${url}/ready`).catch(() => null))?.ok === true);
   } catch (error) {
     await broker.kill();
-    throw error;
+    throw new Error(`${error.message} at ${url}; the broker on ${broker.address} logged:\n${broker.log()}`);
   }
   return { ...broker, url };
 }

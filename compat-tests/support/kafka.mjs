@@ -4,8 +4,9 @@ import { randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { answersApiVersions, freePort } from './broker.mjs';
+import { answersApiVersions } from './broker.mjs';
 import { quickJvm } from './jvm.mjs';
+import { freePort } from './ports.mjs';
 import { javaClassPath, run } from './tools.mjs';
 
 const startLimitMs = 60_000;

@@ -4,7 +4,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { root } from '../../scripts/bootstrap.mjs';
-import { answersApiVersions, freePort } from './broker.mjs';
+import { answersApiVersions } from './broker.mjs';
+import { freePort } from './ports.mjs';
 import { until } from './scenarios.mjs';
 
 /** The broker answers, and stops when npm alone is told to. */

@@ -5,7 +5,7 @@ import { request } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import aws4 from 'aws4';
-import { freePort } from './broker.mjs';
+import { freePort } from './ports.mjs';
 import { installProgram } from './programs.mjs';
 import { until } from './scenarios.mjs';
 
@@ -14,20 +14,14 @@ const SERVICES = ['master', 'volume', 'filer', 's3'];
 
 export async function startSeaweedFs() {
   installProgram('weed');
-  // A port that was free can be taken before the server binds it.
-  return start().catch(start);
-}
-
-async function start() {
   const data = mkdtempSync(join(tmpdir(), 'seaweedfs-'));
   const credentials = [{ accessKey: KEYS.accessKeyId, secretKey: KEYS.secretAccessKey }];
   const identities = [{ name: 'samsa', credentials, actions: ['Admin', 'Read', 'Write', 'List'] }];
   writeFileSync(join(data, 's3.json'), JSON.stringify({ identities }));
-  const ports = new Set();
-  while (ports.size < 2 * SERVICES.length) ports.add(await freePort());
   const names = SERVICES.flatMap((service) => [`${service}.port`, `${service}.port.grpc`]);
+  const ports = await Promise.all(names.map(async (name) => [name, await freePort()]));
   const flags = {
-    ...Object.fromEntries([...ports].map((port, at) => [names[at], port])),
+    ...Object.fromEntries(ports),
     dir: data,
     ip: '127.0.0.1',
     s3: true,

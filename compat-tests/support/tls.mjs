@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { generate } from 'selfsigned';
-import { freePort } from './broker.mjs';
+import { freePort } from './ports.mjs';
 
 /** How to start a broker that has a TLS listener beside its plain one, and what a client is told of it. */
 export async function tlsListener() {

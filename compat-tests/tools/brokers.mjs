@@ -1,7 +1,8 @@
 /** The broker that the tools talk to: one node with two log dirs, an authorizer and a controller's listener. */
 import { mkdirSync } from 'node:fs';
-import { freePort, startSamsa } from '../support/broker.mjs';
+import { startSamsa } from '../support/broker.mjs';
 import { quorumSetting, startKafka } from '../support/kafka.mjs';
+import { freePort } from '../support/ports.mjs';
 
 const settings = [
   'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer',

@@ -1,11 +1,10 @@
 /** What docs/network.md says about certificates and TLS between nodes, run as it is written. Only hosts, ports and directories differ. */
 import { spawnSync } from 'node:child_process';
-import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { freePort } from '../../compat-tests/support/ports.mjs';
 import { Broker } from '../../src/broker/broker.ts';
 import { loadClientConfig } from '../../src/cli/client/session.ts';
 import { Cluster } from '../../src/client/cluster.ts';
@@ -49,7 +48,7 @@ async function connectNodes(script: string, format: (properties: string) => stri
   const made = spawnSync('bash', ['-e', '-o', 'pipefail', '-c', script], { cwd: home, encoding: 'utf8' });
   expect(made.status, made.stderr).toBe(0);
 
-  const ports = await freePorts(9);
+  const ports = await Promise.all(Array.from({ length: 9 }, () => freePort()));
   const here = (properties: string): string =>
     properties
       .replaceAll('/etc/kafka', home)
@@ -77,13 +76,4 @@ async function connectNodes(script: string, format: (properties: string) => stri
   const cluster = new Cluster(await loadClientConfig({ commandConfig }, {}), clientPorts);
   onTestFinished(() => cluster.close());
   expect((await cluster.metadata(null)).brokers).toHaveLength(3);
-}
-
-/** All are taken at once, so that they differ. */
-async function freePorts(count: number): Promise<number[]> {
-  const servers = Array.from({ length: count }, () => createServer().listen(0, 'localhost'));
-  await Promise.all(servers.map((server) => once(server, 'listening')));
-  const ports = servers.map((server) => (server.address() as AddressInfo).port);
-  await Promise.all(servers.map((server) => new Promise((resolve) => server.close(resolve))));
-  return ports;
 }

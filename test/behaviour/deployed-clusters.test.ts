@@ -1,10 +1,10 @@
 /** The cluster examples in docs/deploy: their nodes find each other with nothing but the variables of the files. */
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { parse, parseAllDocuments } from 'yaml';
+import { freePort } from '../../compat-tests/support/ports.mjs';
 import { Broker } from '../../src/broker/broker.ts';
 import { BrokerConnection } from '../../src/client/broker-connection.ts';
 import { loadBrokerConfig } from '../../src/config/load-broker-config.ts';
@@ -51,7 +51,7 @@ test.each([
 ])('three nodes under %s form a cluster', { tags: 'long' }, async (_, nodes) => {
   const root = mkdtempSync(join(tmpdir(), 'samsa-deployed-'));
   onTestFinished(() => rmSync(root, { recursive: true, force: true }));
-  const ports = await Promise.all(nodes.map(freePort));
+  const ports = await Promise.all(nodes.map(() => freePort()));
   const brokers = await Promise.all(
     nodes.map(async (node, index) => {
       const voters = node.KAFKA_CONTROLLER_QUORUM_VOTERS!.split(',');
@@ -89,11 +89,3 @@ test.each([
   const { topics } = await client.send(api.createTopics, { topics: [orders], timeoutMs: 10_000, validateOnly: false });
   expect(topics).toMatchObject([{ errorCode: 0, replicationFactor: 3 }]);
 });
-
-async function freePort(): Promise<number> {
-  const server = createServer();
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  const { port } = Object(server.address());
-  await new Promise((resolve) => server.close(resolve));
-  return port;
-}

@@ -2,23 +2,15 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, existsSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { freePort } from '../../compat-tests/support/ports.mjs';
 import * as api from '../support/apis.ts';
 import { RawClient } from '../support/raw-client.ts';
 
 const MAIN = join(import.meta.dirname, '..', '..', 'dist', 'cli', 'main.js');
 const SCRIPT = '/usr/bin/script';
-
-async function freePort(): Promise<number> {
-  const server = createServer().listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  const address = server.address();
-  server.close();
-  return typeof address === 'object' ? address!.port : 0;
-}
 
 /** Resolves when the broker that `run` starts is ready. */
 async function startedBy(run: (command: string[], home: string) => ChildProcess) {

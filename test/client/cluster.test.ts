@@ -1,4 +1,5 @@
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { freePort } from '../../compat-tests/support/ports.mjs';
 import { KafkaError } from '../../protocol/errors.ts';
 import { produceRequest, type produceResponse } from '../../protocol/schema/00-produce.ts';
 import { metadataRequest, type metadataResponse } from '../../protocol/schema/03-metadata.ts';
@@ -46,16 +47,15 @@ async function writeToTwo(port: number, open: OpenBroker): Promise<(number | str
 
 describe('client of a cluster', () => {
   test('records that it sends during a restart of the broker are written once and in order', async () => {
-    const started = await startTestBroker();
-    const port = started.port;
-    const cluster = clusterAt(port);
+    const started = await startTestBroker({ listeners: `PLAINTEXT://127.0.0.1:${await freePort()}` });
+    const cluster = clusterAt(started.port);
     const producer = new Producer(cluster);
     await producer.send('t', [{ value: '0' }]);
     await started.stop();
     const sent = (async () => {
       for (let i = 1; i <= 20; i++) await producer.send('t', [{ value: String(i) }]);
     })();
-    await started.restart({ listeners: `PLAINTEXT://127.0.0.1:${port}` });
+    await started.restart();
     await sent;
     expect(await readAll(cluster, 't', 21)).toEqual(Array.from({ length: 21 }, (_, i) => String(i)));
   });
@@ -102,13 +102,14 @@ describe('client of a cluster', () => {
 
   test('a record is not sent to another cluster that has the address of the broker', async () => {
     const other = await startTestBroker();
-    const own = await startTestBroker({ 'advertised.listeners': `PLAINTEXT://127.0.0.1:${other.port}` });
+    const listeners = `PLAINTEXT://127.0.0.1:${await freePort()}`;
+    const own = await startTestBroker({ listeners, 'advertised.listeners': `PLAINTEXT://127.0.0.1:${other.port}` });
     const cluster = clusterAt(own.port, { 'default.api.timeout.ms': '100' });
     const producer = new Producer(cluster);
     const [refused] = await producer.send('t', [{ value: 'a' }]);
     expect(refused!.error?.message).toBe(`127.0.0.1:${other.port} is not broker 1 of this cluster`);
     expect((await clusterAt(other.port).metadata(null)).topics).toEqual([]);
-    await own.restart({ listeners: `PLAINTEXT://127.0.0.1:${own.port}` });
+    await own.restart({ listeners });
     expect((await producer.send('t', [{ value: 'a' }]))[0]!.error).toBeNull();
   });
 

@@ -1,5 +1,6 @@
 import { createServer } from 'node:net';
 import { describe, expect, test } from 'vitest';
+import { freePort } from '../../compat-tests/support/ports.mjs';
 import { SimulatedClock } from '../../src/platform/clock.ts';
 import { echo, framed, HeldRequests, plaintext, startServer, TestClient } from './support.ts';
 
@@ -51,16 +52,15 @@ describe('listeners', () => {
     await new Promise<void>((resolve) => taken.listen(0, '127.0.0.1', resolve));
     const address = taken.address();
     if (address === null || typeof address === 'string') throw new Error('no port');
-    const free = await startServer(echo);
-    await free.server.stop(0);
+    const port = await freePort();
     const listeners = [
-      { ...plaintext, port: free.port },
+      { ...plaintext, port },
       { ...plaintext, name: 'SECOND', port: address.port },
     ];
     await expect(startServer(echo, { listeners })).rejects.toThrow(
       `listener SECOND://127.0.0.1:${address.port}: the port is in use; stop what uses it, or choose another in \`listeners\``,
     );
-    await expect(TestClient.connect(free.port)).rejects.toThrow('ECONNREFUSED');
+    await expect(TestClient.connect(port)).rejects.toThrow('ECONNREFUSED');
     await new Promise((resolve) => taken.close(resolve));
   });
 

@@ -1,6 +1,7 @@
 /** The node whose controller is active gets heavy requests, while another broker sends its heartbeats there. */
 import assert from 'node:assert/strict';
-import { freePort, startSamsa } from '../../support/broker.mjs';
+import { startSamsa } from '../../support/broker.mjs';
+import { freePort } from '../../support/ports.mjs';
 import { until } from '../../support/scenarios.mjs';
 import describeConfigs from './describe-configs.mjs';
 import manyEntries from './many-entries.mjs';

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { createServer as createTlsServer } from 'node:tls';
 import { generate } from 'selfsigned';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { freePort } from '../../../compat-tests/support/ports.mjs';
 import { Broker } from '../../../src/broker/broker.ts';
 import { diagnose } from '../../../src/cli/client/diagnosis.ts';
 import { type Address, clientConfig } from '../../../src/client/client-config.ts';
@@ -79,9 +80,7 @@ describe('samsa doctor', () => {
   });
 
   test('nothing listens', async () => {
-    const server = createServer();
-    const port = await listening(server);
-    await new Promise((resolve) => server.close(resolve));
+    const port = await freePort();
     expect((await problem(port)).advice).toContain(`Nothing listens on port ${port} here: start the broker`);
   });
 
@@ -187,9 +186,7 @@ describe('samsa doctor', () => {
   });
 
   test('advertised addresses that are unreachable', async () => {
-    const unreachable = createServer();
-    const closedPort = await listening(unreachable);
-    await new Promise((resolve) => unreachable.close(resolve));
+    const closedPort = await freePort();
     const closed = await startTestBroker({ 'advertised.listeners': `PLAINTEXT://127.0.0.1:${closedPort}` });
     const found = await problem(closed.port);
     expect(found.text).toContain(`broker 1 advertises 127.0.0.1:${closedPort}, but no connection`);

@@ -1,0 +1,1 @@
+export function freePort(range?: { from: number; below: number }): Promise<number>;

@@ -1,0 +1,25 @@
+/** Suites run side by side, and give ports to programs that bind them later. No two may get the same one. */
+import { execFileSync } from 'node:child_process';
+import { once } from 'node:events';
+import { createServer } from 'node:net';
+import { expect, onTestFinished, test } from 'vitest';
+import { freePort } from '../compat-tests/support/ports.mjs';
+
+const MODULE = new URL('../compat-tests/support/ports.mjs', import.meta.url).href;
+
+const only = (port: number) => ({ from: port, below: port + 1 });
+
+test('a port that nobody has bound yet is not given out again, here or in another process', async () => {
+  const port = await freePort();
+  const refusal = `all ports from ${port} to ${port} are in use`;
+  await expect(freePort(only(port))).rejects.toThrow(refusal);
+  const program = `import('${MODULE}').then(({ freePort }) => freePort(${JSON.stringify(only(port))}))`;
+  expect(() => execFileSync(process.execPath, ['-e', program], { stdio: 'pipe' })).toThrow(refusal);
+});
+
+test('a port that another program listens on is not given out', async () => {
+  const server = createServer().listen(0, '127.0.0.1');
+  onTestFinished(() => void server.close());
+  await once(server, 'listening');
+  await expect(freePort(only(Object(server.address()).port))).rejects.toThrow('are in use');
+});
