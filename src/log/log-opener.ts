@@ -99,13 +99,13 @@ export class LogOpener {
       wasCleanlyClosed: home.wasCleanlyClosed,
       keptWrites: home.keptWrites,
       wasCompacted: home.cleanerOffset(topicPartition) !== undefined,
-      onTruncation: async (lastSegmentOffset, recoveryPoint) => {
+      onTruncation: async (lastSegmentOffset, recoveryPoint, logStartOffset) => {
         if ((home.cleanerOffset(topicPartition) ?? 0) > lastSegmentOffset) {
           await home.setCleanerOffset(topicPartition, lastSegmentOffset);
         }
         await home.lowerRecoveryPoint(topicPartition, recoveryPoint, () => recoveryPoints(this.#options.logsIn(home)));
+        await home.lowerLogStart(topicPartition, logStartOffset);
       },
-      lowerStoredStart: (offset) => home.lowerLogStart(topicPartition, offset),
       tailBudget: this.#tailBudget,
       indexCache: this.#indexCache,
       openFiles: this.#openFiles,
@@ -139,8 +139,8 @@ export function recoveryPoints(logs: readonly Log[]): OffsetEntry[] {
   return logs.map((log) => ({ ...log.topicPartition, offset: log.recoveryPointCheckpoint }));
 }
 
-/** Contains tiered logs, and logs that begin after their first segment's start. For the others the segment's name is enough. */
 export function logStarts(logs: readonly Log[]): OffsetEntry[] {
-  const moved = logs.filter((log) => log.config.tiering !== null || log.logStartOffset > log.firstSegmentOffset);
-  return moved.map((log) => ({ ...log.topicPartition, offset: log.logStartOffset }));
+  return logs.flatMap(({ topicPartition, logStartCheckpoint: offset }) =>
+    offset === undefined ? [] : [{ ...topicPartition, offset }],
+  );
 }

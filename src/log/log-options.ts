@@ -36,10 +36,8 @@ export interface LogOptions {
   readonly refusesDamage?: boolean;
   /** Whether the log was ever compacted. Its offsets then have gaps, whatever its policy is now. */
   readonly wasCompacted?: boolean;
-  /** Called before a truncation, with the base offset of the future last segment and the new recovery point. */
-  readonly onTruncation?: (lastSegmentOffset: number, recoveryPoint: number) => Promise<void>;
-  /** Resolves when the log start on disk is at most `offset`. */
-  readonly lowerStoredStart?: (offset: number) => Promise<void>;
+  /** Called before a truncation. Resolves when the stored cleaner offset, recovery point and log start are at most these. */
+  readonly onTruncation?: (lastSegmentOffset: number, recoveryPoint: number, logStartOffset: number) => Promise<void>;
   /** The directory was just created. */
   readonly isNew?: boolean;
   /** `producer.id.expiration.ms` */

@@ -15,9 +15,20 @@ import { Segment } from './segments/segment.ts';
 
 const NO_LIMITS = { retentionMs: -1, retentionBytes: -1 };
 
+interface Truncation {
+  /** The new end. */
+  readonly offset: number;
+  /** The base offset of the last segment afterwards. Default: `offset`. */
+  readonly lastSegmentOffset?: number;
+  /** The log starts at or below it afterwards. Default: `offset`. */
+  readonly start?: number;
+}
+
 export class LogShortener {
   readonly #log: LogState;
   readonly #options: LogOptions;
+  /** `start` of the truncation that is running. */
+  #nextStart = Number.POSITIVE_INFINITY;
 
   constructor(log: LogState, options: LogOptions) {
     this.#log = log;
@@ -37,7 +48,8 @@ export class LogShortener {
       await this.startAnew(Math.min(offset, log.logStartOffset));
       return;
     }
-    await this.#truncate(offset, log.segments.floor(offset)![0], async () => {
+    const lastSegmentOffset = log.segments.floor(offset)![0];
+    await this.#truncate({ offset, lastSegmentOffset }, async () => {
       await log.removeSegments([...log.segments.values()].filter(({ baseOffset }) => baseOffset > offset));
       log.active = log.segments.last()![1];
       await log.activate();
@@ -49,7 +61,7 @@ export class LogShortener {
 
   async startAnew(offset: number): Promise<void> {
     const log = this.#log;
-    await this.#truncate(offset, offset, async () => {
+    await this.#truncate({ offset }, async () => {
       await this.#removeAll(offset);
       log.logStartOffset = offset;
     });
@@ -59,12 +71,13 @@ export class LogShortener {
   async startBehindTier({ offset, logStartOffset, epochs, producerSnapshot }: LocalStart): Promise<void> {
     const log = this.#log;
     const { fs, directory } = log.storage;
-    await this.#truncate(offset, offset, async () => {
+    const start = Math.min(logStartOffset, offset);
+    await this.#truncate({ offset, start }, async () => {
       await log.removeSnapshots(() => true);
       await fs.writeFile(`${directory}/${segmentFileName(offset, '.snapshot')}`, producerSnapshot, { sync: true });
       log.snapshots.add(offset);
       const removed = this.#removeAll(offset);
-      log.logStartOffset = Math.min(logStartOffset, offset);
+      log.logStartOffset = start;
       for (const { epoch, startOffset } of epochs) log.epochs.assign(epoch, startOffset);
       log.epochs.truncateFromStart(log.logStartOffset);
       await removed;
@@ -88,22 +101,22 @@ export class LogShortener {
    * The stored start is lowered too, or the log would begin again above its end, and skip records of its leader.
    * Also waits for background work on sealed segments, one of which may become the active one.
    */
-  async #truncate(offset: number, lastSegmentOffset: number, cut: () => Promise<void>): Promise<void> {
+  async #truncate(target: Truncation, cut: () => Promise<void>): Promise<void> {
     const log = this.#log;
+    const { offset, lastSegmentOffset = offset, start = offset } = target;
     log.truncations++;
     try {
       await log.backgroundDone();
       await log.betweenFlushes(async () => {
         // The recovery point must be below the end of the future last segment, whose index files will contain too much.
         log.recoveryPoint = Math.min(log.recoveryPoint, Math.max(lastSegmentOffset, offset - 1));
-        await this.#options.onTruncation?.(lastSegmentOffset, log.recoveryPoint);
-        await this.#options.lowerStoredStart?.(offset);
+        this.#nextStart = start;
+        await this.#options.onTruncation?.(lastSegmentOffset, log.recoveryPoint, start);
         await cut();
         await this.#endAt(offset);
-        // A checkpoint may have stored the old start meanwhile, and a tiered log may now start below `offset`.
-        await this.#options.lowerStoredStart?.(log.logStartOffset);
       });
     } finally {
+      this.#nextStart = Number.POSITIVE_INFINITY;
       // Copies and compactions that began meanwhile have seen records that are gone now.
       log.truncations++;
     }
@@ -141,6 +154,13 @@ export class LogShortener {
   }
 
   // The start
+
+  /** See `Log.logStartCheckpoint`. During a truncation, it is already the start that the log will have. */
+  get logStartCheckpoint(): number | undefined {
+    const { config, logStartOffset, segments } = this.#log;
+    const start = Math.min(logStartOffset, this.#nextStart);
+    return config.tiering !== null || start > segments.first()![0] ? start : undefined;
+  }
 
   /** Limited by the high watermark. */
   incrementLogStartOffset(offset: number): void {

@@ -122,6 +122,11 @@ export class Log {
     return this.#state.recoveryPointCheckpoint;
   }
 
+  /** The log start to store. Undefined if the log is not tiered, and the name of its first segment tells the start. */
+  get logStartCheckpoint(): number | undefined {
+    return this.#shortener.logStartCheckpoint;
+  }
+
   /** Increases at the beginning and at the end of a truncation. */
   get truncations(): number {
     return this.#state.truncations;
@@ -135,10 +140,6 @@ export class Log {
   /** Whether the start found damage, so that this replica is not in sync, whatever the last stop has promised. */
   get hasLostRecords(): boolean {
     return this.#state.hasLostRecords;
-  }
-
-  get firstSegmentOffset(): number {
-    return this.#state.segments.first()![0];
   }
 
   get sizeInBytes(): number {

@@ -39,13 +39,18 @@ it('does not hide new records, although a checkpoint was written during the trun
   expect(await readAll(await afterKill())).toEqual([[3, 'new']]);
 });
 
-it('lets a follower continue at the new end if the broker is killed right after the file was cut', async () => {
-  const { disk, log, afterKill } = await startingAt8();
+it.each([
+  ['without a checkpoint', false],
+  ['with a checkpoint just before', true],
+])('lets a follower continue at the new end after a kill right after the cut, %s', async (_, hasCheckpoint) => {
+  const { disk, logs, log, afterKill } = await startingAt8();
   let isCut = false;
   await new Promise<void>((resolve) => {
     disk.before = async (operation) => {
       if (isCut) await new Promise(() => resolve());
-      isCut = operation === 'truncate';
+      if (operation !== 'truncate') return;
+      if (hasCheckpoint) await logs.checkpointOffsets();
+      isCut = true;
     };
     void log.truncateTo(3);
   });

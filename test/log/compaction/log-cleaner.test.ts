@@ -189,7 +189,7 @@ describe('LogCleaner', () => {
     expect(await offsets(kept)).toEqual([0, 1, 2]);
     kept.incrementLogStartOffset(1);
     await compacted.compact();
-    expect(kept.firstSegmentOffset).toBe(1);
+    expect(kept.compactable.segments(0, 3)[0]!.baseOffset).toBe(1);
     await compacted.close();
   });
 
