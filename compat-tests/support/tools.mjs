@@ -1,7 +1,7 @@
 /** Installing what the foreign clients need, each with its own package manager. What is installed stays for the next run. */
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { closeSync, existsSync, mkdirSync, openSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { root } from '../../scripts/bootstrap.mjs';
 
@@ -21,16 +21,26 @@ export function run(command, args, options = {}) {
   return done.stdout;
 }
 
-/** Does `work`, which leaves the folder `made`, unless it was done before for the same contents of `inputs`. */
+/**
+ * Does `work`, which leaves the folder `made`, unless it was done before for the same contents of `inputs`. Waits if another suite is
+ * doing it.
+ */
 export function once(name, inputs, made, work) {
   const stamp = join(cache, `${name}.stamp`);
   const hash = createHash('sha256');
   for (const input of inputs) hash.update(readFileSync(input));
   const wanted = hash.digest('hex');
-  if (existsSync(made) && existsSync(stamp) && readFileSync(stamp, 'utf8') === wanted) return;
   mkdirSync(cache, { recursive: true });
-  work();
-  writeFileSync(stamp, wanted);
+  const lock = openSync(join(cache, `${name}.lock`), 'w');
+  try {
+    // The lock lasts until this process closes the file. A system without `flock` goes on without a lock.
+    spawnSync('flock', ['0'], { stdio: [lock, 'ignore', 'inherit'] });
+    if (existsSync(made) && existsSync(stamp) && readFileSync(stamp, 'utf8') === wanted) return;
+    work();
+    writeFileSync(stamp, wanted);
+  } finally {
+    closeSync(lock);
+  }
 }
 
 /** Installs the packages of a folder of compat-tests/ that has a package.json and its lock. */
