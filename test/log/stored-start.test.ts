@@ -26,7 +26,7 @@ async function startingAt8(config = defaultLogConfig) {
     fs.kill();
     return (await open()).get(ORDERS)!;
   };
-  return { disk, logs, log, afterKill };
+  return { disk, fs, logs, log, afterKill };
 }
 
 it('does not hide new records, although a checkpoint was written during the truncation', async () => {
@@ -57,6 +57,18 @@ it.each([
   disk.before = async () => {};
   const { logStartOffset, logEndOffset } = await afterKill();
   expect([logStartOffset, logEndOffset]).toEqual([3, 3]);
+});
+
+it('is not taken as lowered by a checkpoint that failed', async () => {
+  const { disk, fs, logs, log, afterKill } = await startingAt8();
+  // The checkpoint now writes a new recovery point first. The truncation begins meanwhile, and waits for that write.
+  await log.flush();
+  disk.before = () => new Promise((resolve) => setImmediate(resolve));
+  const repair = fs.inject({ operation: 'rename', path: /log-start-offset-checkpoint/, code: 'EIO' });
+  await Promise.allSettled([logs.checkpointOffsets(), log.truncateTo(3)]);
+  repair();
+  const { logStartOffset, logEndOffset } = await afterKill();
+  expect([logStartOffset, logEndOffset]).toEqual([8, 10]);
 });
 
 it("is the leader's after a follower has begun again behind the tier", async () => {

@@ -45,7 +45,7 @@ export class LogDirectory {
   #keptWrites = false;
   /** The content of each checkpoint, including writes in progress, by the names of the logs' directories. */
   readonly #checkpoints = new Map<CheckpointName, ReadonlyMap<string, OffsetEntry>>();
-  /** The latest write of each checkpoint. The next one waits for it. */
+  /** The latest write of each checkpoint. The next one waits for it. If it failed, the disk may differ from `#checkpoints`. */
   readonly #writes = new Map<CheckpointName, Promise<void>>();
   /** Changes of single entries that wait for their write. */
   readonly #edits = new Map<CheckpointName, Edit>();
@@ -238,11 +238,8 @@ export class LogDirectory {
       await this.#fs.replaceFile(`${this.path}/${checkpoint}`, text);
       this.#lastWritten.set(checkpoint, text);
     };
-    const written = (this.#writes.get(checkpoint) ?? Promise.resolve()).then(write);
-    this.#writes.set(
-      checkpoint,
-      written.catch(() => {}),
-    );
+    const written = (this.#writes.get(checkpoint) ?? Promise.resolve()).then(write, write);
+    this.#writes.set(checkpoint, written);
     return written;
   }
 
