@@ -48,6 +48,7 @@ export class Lives {
     const replica = { topicId: TOPIC_ID, checkOnline: () => {}, replaceLog: (log: Log) => this.onReplaced(log) };
     this.moves = new LogDirMoves({
       logs: this.logs,
+      // A move calls only `get` and `find`. A real manager would need metadata and a controller.
       replicas: { get: () => replica, find: () => replica } as unknown as ReplicaManager,
       clock,
       logger: silentLogger,
@@ -79,7 +80,7 @@ export class Lives {
   }
 }
 
-/** Appends `count` values; those that were acknowledged are added to `acknowledged`. */
+/** Appends `count` records, and adds the value of each acknowledged record to `acknowledged`. */
 export async function write(log: Log, acknowledged: string[], count: number): Promise<void> {
   for (let i = 0; i < count; i++) {
     const value = `v${acknowledged.length}`;
