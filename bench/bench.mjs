@@ -1,21 +1,19 @@
 /**
- * `npm run bench -- [SCENARIO…]`: figures of the built broker, beside Apache Kafka's and `limit`'s in the same run.
- * What each number means is in bench/README.md.
+ * `npm run bench -- [SCENARIO…]`: measures the built broker beside Apache Kafka. See bench/README.md.
  *
- *   --against NAME,NAME  `kafka`, `limit`, or the folder of another checkout that is built: run alternately with Samsa
- *   --pairs N            counted runs of each broker (5)
- *   --seconds S          of a counted run (3), where the scenario does not say
- *   --warmup S           before counting starts in each run (1); brokers are warmed up before the first as well, unless it is 0
- *   --json FILE          adds the results to a file, in place of earlier ones of the same scenarios
- *   --append             with --json: behind the file's runs of the same scenarios instead
- *   --check              says for each target whether it is met, and fails when one is not
- *   --from FILE          runs nothing: tables, and targets with --check, of results that are there
- *   --report             runs nothing: docs/performance.md and its plots, from docs/performance/results.json
- *   --folder DIR         where data folders are made (/dev/shm, in memory)
- *   --profile DIR        leaves CPU profiles of Samsa's and limit's processes there
- *   --list               names the scenarios
+ *   --against NAME,NAME  `kafka` (default), the directory of another built checkout, or `none`
+ *   --rounds N           measured runs per broker (5)
+ *   --seconds S          length of a measured run (3), unless the scenario sets its own
+ *   --warmup S           unmeasured start of each run (1); 0 also skips the warm-up of the brokers
+ *   --json FILE          where the results are saved after every scenario (.cache/bench/results.json)
+ *   --check              fails if a guard of bench/guards.mjs is violated or was not measured
+ *   --from FILE          runs nothing: prints, and with --check checks, saved results
+ *   --report             runs nothing: writes the table of docs/performance.md from docs/performance/results.json
+ *   --folder DIR         parent of the data directories (/dev/shm)
+ *   --profile DIR        writes CPU profiles of Samsa there
+ *   --list               lists the scenarios
  */
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -24,12 +22,11 @@ import { ensureBuilt, ensureInstalled, root } from '../scripts/bootstrap.mjs';
 const { values: options, positionals } = parseArgs({
   allowPositionals: true,
   options: {
-    against: { type: 'string', default: '' },
-    pairs: { type: 'string', default: '5' },
+    against: { type: 'string', default: 'kafka' },
+    rounds: { type: 'string', default: '5' },
     seconds: { type: 'string', default: '3' },
     warmup: { type: 'string', default: '1' },
-    json: { type: 'string' },
-    append: { type: 'boolean', default: false },
+    json: { type: 'string', default: join(root, '.cache', 'bench', 'results.json') },
     check: { type: 'boolean', default: false },
     from: { type: 'string' },
     report: { type: 'boolean', default: false },
@@ -41,28 +38,29 @@ const { values: options, positionals } = parseArgs({
 
 ensureInstalled();
 await ensureBuilt();
-const { allScenarios, chosen } = await import('./support/scenarios.mjs');
+const { loadScenarios } = await import('./support/scenarios.mjs');
 const { runScenario } = await import('./support/runner.mjs');
-const { addResult, commitHere, readResults } = await import('./support/results.mjs');
+const { describeRun, readResults, writeResults } = await import('./support/results.mjs');
 const { tableOf } = await import('./support/table.mjs');
-const { writeReport } = await import('./support/report.mjs');
-const { checkTargets } = await import('./support/check.mjs');
+const { withResults } = await import('./support/report.mjs');
+const { checkGuards } = await import('./support/check.mjs');
 
-const scenarios = chosen(await allScenarios(), positionals);
+const scenarios = await loadScenarios(positionals);
 if (options.list) {
   for (const [name, { title }] of scenarios) console.log(`${name.padEnd(20)} ${title}`);
 } else if (options.report) {
-  const docs = join(root, 'docs');
-  writeReport(join(docs, 'performance.md'), readResults(join(docs, 'performance', 'results.json')));
+  const document = join(root, 'docs', 'performance.md');
+  const results = readResults(join(root, 'docs', 'performance', 'results.json'));
+  writeFileSync(document, withResults(readFileSync(document, 'utf8'), results));
 } else {
   const results = options.from === undefined ? await runAll() : readResults(options.from);
   if (options.from !== undefined) {
-    for (const [name, result] of Object.entries(results)) if (scenarios.has(name)) print(name, result);
+    for (const [name, result] of Object.entries(results.scenarios)) if (scenarios.has(name)) print(name, result);
   }
   if (options.check) {
-    const judged = checkTargets(results);
-    console.log(`\n${judged.map(({ line }) => line).join('\n')}`);
-    if (judged.some(({ met }) => met === false)) process.exitCode = 1;
+    const verdicts = checkGuards(results.scenarios, [...scenarios.keys()]);
+    console.log(`\n${verdicts.map(({ line }) => line).join('\n')}`);
+    if (verdicts.some(({ passed }) => !passed)) process.exitCode = 1;
   }
 }
 
@@ -70,27 +68,27 @@ async function runAll() {
   const { killBrokers } = await import('./support/brokers.mjs');
   process.on('exit', killBrokers);
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => process.exit(1));
-  const seconds = Number(options.seconds);
   const how = {
-    against: options.against.split(',').filter((rival) => rival !== ''),
-    pairs: Number(options.pairs),
-    timing: { seconds, warmupSeconds: Number(options.warmup) },
+    against: options.against === 'none' ? [] : options.against.split(','),
+    rounds: Number(options.rounds),
+    timing: { seconds: Number(options.seconds), warmupSeconds: Number(options.warmup) },
     where: { folder: options.folder, profile: options.profile },
   };
-  const measured = { commit: commitHere(), seconds };
-  const results = {};
+  const results = { ...describeRun(), timing: how.timing, scenarios: {} };
+  const startedAt = performance.now();
   for (const [name, scenario] of scenarios) {
     try {
-      results[name] = await runScenario(name, scenario, how);
+      results.scenarios[name] = await runScenario(name, scenario, how);
+      print(name, results.scenarios[name]);
     } catch (error) {
-      // The others may still take hours.
+      // One failure must not cost the remaining scenarios.
       console.error(`${name} failed: ${error.stack}`);
       process.exitCode = 1;
-      continue;
     }
-    print(name, results[name]);
-    if (options.json !== undefined) addResult(options.json, name, results[name], measured, options.append);
+    results.minutes = (performance.now() - startedAt) / 60_000;
+    writeResults(options.json, results);
   }
+  console.log(`\n${results.minutes.toFixed(1)} minutes; results are in ${options.json}`);
   return results;
 }
 

@@ -189,7 +189,7 @@ export const suites = {
   bench: {
     does: 'the raw loaders of the benchmarks; they fail if an acknowledged record is missing',
     programs: ['../bench/bench.mjs'],
-    short: 'produce-small-16 consume-tail --pairs 1 --seconds 1 --warmup 0',
+    short: 'produce-small-16 peak-rate --against none --rounds 1 --seconds 1 --warmup 0',
   },
   durability: {
     does: 'a broker is stopped and killed under load; librdkafka finds each record once',

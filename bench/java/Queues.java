@@ -1,18 +1,14 @@
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
-import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.concurrent.locks.LockSupport;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.AlterConfigOp;
 import org.apache.kafka.clients.admin.ConfigEntry;
@@ -29,8 +25,7 @@ import org.apache.kafka.common.serialization.ByteArraySerializer;
  * A record that is delivered twice, or an acknowledgement that fails, ends the program.
  *
  * Each line of the input is a run, and is answered with a line of JSON:
- *   drain BOOTSTRAP TOPIC CONSUMERS RECORDS PID            how fast they work off a backlog, and the CPU time of the broker PID
- *   wake BOOTSTRAP TOPIC CONSUMERS RATE WARMUP_S SECONDS   the time from send() to the return of a poll that was waiting
+ *   BOOTSTRAP TOPIC CONSUMERS RECORDS PID    how fast they drain a backlog, and the CPU time of the broker PID
  */
 public class Queues {
     private static final int RECORD_BYTES = 100;
@@ -42,7 +37,6 @@ public class Queues {
     private final List<Thread> threads = new ArrayList<>();
     private final AtomicLong received = new AtomicLong();
     private final AtomicLong confirmed = new AtomicLong();
-    private final ConcurrentLinkedQueue<Long> latencies = new ConcurrentLinkedQueue<>();
     private volatile CountDownLatch gate = new CountDownLatch(0);
     private volatile boolean isOver;
     private long sent;
@@ -57,18 +51,15 @@ public class Queues {
         BufferedReader runs = new BufferedReader(new InputStreamReader(System.in));
         for (String line = runs.readLine(); line != null; line = runs.readLine()) {
             String[] args = line.split(" ");
-            System.out.println(new Queues(args[1], args[2]).run(args));
+            System.out.println(new Queues(args[0], args[1]).run(args));
         }
     }
 
     private String run(String[] args) throws Exception {
-        boolean drains = args[0].equals("drain");
-        Map<String, Object> config = Map.of("bootstrap.servers", bootstrap, "linger.ms", drains ? "5" : "0");
+        Map<String, Object> config = Map.of("bootstrap.servers", bootstrap, "linger.ms", "5");
         try (var producer = new KafkaProducer<>(config, new ByteArraySerializer(), new ByteArraySerializer())) {
-            join(producer, Integer.parseInt(args[3]));
-            return drains
-                ? drain(producer, Integer.parseInt(args[4]), args[5])
-                : wake(producer, Integer.parseInt(args[4]), Double.parseDouble(args[5]), Double.parseDouble(args[6]));
+            join(producer, Integer.parseInt(args[2]));
+            return drain(producer, Integer.parseInt(args[3]), args[4]);
         } finally {
             isOver = true;
             for (Thread thread : threads) thread.join();
@@ -87,7 +78,7 @@ public class Queues {
         for (int i = 0; i < consumers; i++) threads.add(new Thread(() -> consume(working)));
         threads.forEach(Thread::start);
         while (working.getCount() > 0) {
-            send(producer, 0);
+            send(producer);
             Thread.sleep(10);
         }
         await(received);
@@ -95,7 +86,7 @@ public class Queues {
 
     private String drain(KafkaProducer<byte[], byte[]> producer, int records, String pid) throws Exception {
         gate = new CountDownLatch(1);
-        for (int i = 0; i < records; i++) send(producer, 0);
+        for (int i = 0; i < records; i++) send(producer);
         producer.flush();
         double cpuBefore = cpuSeconds(pid);
         long startedAt = System.nanoTime();
@@ -109,24 +100,9 @@ public class Queues {
             Locale.ROOT, "{\"messagesPerSecond\":%f,\"cpuPerMillion\":%f}", records / seconds, cpu / records * 1e6);
     }
 
-    private String wake(KafkaProducer<byte[], byte[]> producer, int rate, double warmupSeconds, double seconds) throws Exception {
-        long startedAt = System.nanoTime();
-        for (int i = 0; i < (warmupSeconds + seconds) * rate; i++) {
-            long dueAt = startedAt + i * 1_000_000_000L / rate;
-            for (long left = dueAt - System.nanoTime(); left > 0; left = dueAt - System.nanoTime()) LockSupport.parkNanos(left);
-            send(producer, i < warmupSeconds * rate ? 0 : System.nanoTime());
-        }
-        await(confirmed);
-        long[] sorted = latencies.stream().mapToLong(Long::longValue).toArray();
-        Arrays.sort(sorted);
-        return String.format(
-            Locale.ROOT, "{\"p50Ms\":%f,\"p95Ms\":%f,\"p99Ms\":%f}", at(sorted, 0.5), at(sorted, 0.95), at(sorted, 0.99));
-    }
-
-    /** @param sentAt 0 for a record whose latency does not count */
-    private void send(KafkaProducer<byte[], byte[]> producer, long sentAt) {
+    private void send(KafkaProducer<byte[], byte[]> producer) {
         sent++;
-        producer.send(new ProducerRecord<>(topic, 0, null, ByteBuffer.allocate(RECORD_BYTES).putLong(sentAt).array()), (done, error) -> {
+        producer.send(new ProducerRecord<>(topic, 0, null, new byte[RECORD_BYTES]), (done, error) -> {
             if (error != null) fail(error);
         });
     }
@@ -141,11 +117,8 @@ public class Queues {
             consumer.subscribe(List.of(topic));
             for (boolean isFirst = true; !isOver; gate.await()) {
                 var records = consumer.poll(Duration.ofMillis(200));
-                long now = System.nanoTime();
                 for (var record : records) {
                     if (record.deliveryCount().orElseThrow() != 1) throw new IllegalStateException(record.offset() + " came again");
-                    long sentAt = ByteBuffer.wrap(record.value()).getLong();
-                    if (sentAt != 0) latencies.add(now - sentAt);
                     consumer.acknowledge(record, AcknowledgeType.ACCEPT);
                 }
                 received.addAndGet(records.count());
@@ -173,10 +146,6 @@ public class Queues {
         String stat = Files.readString(Path.of("/proc", pid, "stat"));
         String[] fields = stat.substring(stat.lastIndexOf(')') + 2).split(" ");
         return (Long.parseLong(fields[11]) + Long.parseLong(fields[12])) / TICKS_PER_SECOND;
-    }
-
-    private static double at(long[] sorted, double fraction) {
-        return sorted[Math.max(0, (int) Math.ceil(sorted.length * fraction) - 1)] / 1e6;
     }
 
     private static void fail(Throwable error) {

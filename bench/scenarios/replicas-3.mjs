@@ -10,39 +10,27 @@ const SIZE = 3;
 /** That each node leads. */
 const PARTITIONS = 4;
 const LOAD = { connections: 2, inFlight: 8, recordBytes: 1024, batchBytes: 65536 };
-const WARM_UP_SECONDS = 60;
-
-/** By name, a cluster that runs, and the way to make topics at each of its nodes. */
-const started = new Map();
 
 export default {
   title: `three nodes, 3 replicas, ${SIZE * PARTITIONS} partitions, raw loaders, 64 KB batches of 1 KB records, acks=all`,
-  brokers: ['samsa', 'kafka'],
-  startsBrokers: true,
-  async run(name, timing, { folder }) {
-    if (!started.has(name)) {
-      started.set(name, await start(name, folder));
-      const endMs = performance.now() + WARM_UP_SECONDS * 1000;
-      while (performance.now() < endMs) await produce(started.get(name), timing, folder);
-    }
-    return produce(started.get(name), timing, folder);
+  async start(name, { folder }) {
+    const cluster = new Cluster({ settings, under: folder, java: kafkaHeap });
+    await cluster.start(...Array(SIZE).fill(name));
+    const topics = await Promise.all(cluster.nodes.map(({ address }) => Topics.connect(address)));
+    return {
+      nodes: cluster.nodes,
+      topics,
+      async stop() {
+        for (const each of topics) each.close();
+        await cluster.end();
+      },
+    };
   },
-  async end() {
-    for (const { cluster, topics } of started.values()) {
-      for (const each of topics) each.close();
-      await cluster.end();
-    }
-  },
+  run: produce,
 };
 
-async function start(name, folder) {
-  const cluster = new Cluster({ settings, under: folder, java: kafkaHeap });
-  await cluster.start(...Array(SIZE).fill(name));
-  return { cluster, topics: await Promise.all(cluster.nodes.map(({ address }) => Topics.connect(address))) };
-}
-
 /** A topic and a load for each node, which leads its partitions. */
-async function produce({ cluster: { nodes }, topics }, timing, folder) {
+async function produce({ nodes, topics }, timing, { folder }) {
   holdMemory(folder);
   const made = await Promise.all(
     nodes.map(({ id }, at) => {

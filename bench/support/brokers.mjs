@@ -1,12 +1,8 @@
 /** The brokers that are compared, each its own process with its data in a folder of the same kind. */
-import { spawn } from 'node:child_process';
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
-import { connect } from 'node:net';
 import { join } from 'node:path';
 import { startSamsa } from '../../compat-tests/support/broker.mjs';
 import { startKafka } from '../../compat-tests/support/kafka.mjs';
-import { freePort } from '../../compat-tests/support/ports.mjs';
-import { TOPIC } from '../limit-client.mjs';
 import { Topics } from './topics.mjs';
 
 /** What is deleted must be gone from memory before the next run. */
@@ -15,19 +11,13 @@ export const settings = [
   'log.retention.check.interval.ms=1000',
   'log.initial.task.delay.ms=1000',
   'auto.create.topics.enable=false',
-  // The share groups of scenarios set these for themselves.
+  // Lets `queue-drain` shorten the heartbeat interval of its group.
   'group.share.min.heartbeat.interval.ms=500',
-  'group.share.min.record.lock.duration.ms=1000',
 ];
 export const kafkaHeap = ['-Xms1G', '-Xmx1G'];
-/** `limit` has one topic, which is empty when nobody is connected. */
-const noTopics = {
-  create: async () => ({ ...TOPIC, endOffsets: async () => null, delete: async () => {} }),
-  close: () => {},
-};
 
 /** Whether a rival is another checkout of Samsa, built: to compare before and after. */
-export const isCheckout = (name) => name.includes('/');
+const isCheckout = (name) => name.includes('/');
 
 /** Those that run or start, for a bench that is told to end. */
 const running = new Set();
@@ -43,16 +33,16 @@ export function killBrokers() {
  * @param folder data goes into a new folder in it
  * @param profile a folder for the CPU profile that Samsa's process leaves when it stops
  */
-export async function startBroker(name, { folder, profile, nodeArgs }) {
+export async function startBroker(name, { folder, profile }) {
   const entry = { killing: new AbortController(), folder: mkdtempSync(join(folder, 'samsa-bench-')) };
-  const where = { folder: entry.folder, profile, nodeArgs, signal: entry.killing.signal };
+  const where = { folder: entry.folder, profile, signal: entry.killing.signal };
   const forget = () => {
     running.delete(entry);
     remove(entry.folder);
   };
   running.add(entry);
   try {
-    const broker = await (name === 'limit' ? startLimit(where) : startWithTopics(name, where));
+    const broker = await startWithTopics(name, where);
     return { ...broker, stop: () => broker.stop().finally(forget) };
   } catch (error) {
     entry.killing.abort();
@@ -73,8 +63,8 @@ function remove(folder) {
   }
 }
 
-async function startWithTopics(name, { folder, profile, nodeArgs: more = [], signal }) {
-  const nodeArgs = [...profileArgs(profile), ...more];
+async function startWithTopics(name, { folder, profile, signal }) {
+  const nodeArgs = profile === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${profile}`];
   const broker =
     name === 'kafka'
       ? await startKafka({ under: folder, settings, java: kafkaHeap, signal })
@@ -89,41 +79,4 @@ async function startWithTopics(name, { folder, profile, nodeArgs: more = [], sig
       await broker.stop();
     },
   };
-}
-
-async function startLimit({ folder, profile, signal }) {
-  const port = await freePort();
-  const program = join(import.meta.dirname, '..', 'limit.mjs');
-  const child = spawn(process.execPath, [...profileArgs(profile), program, `${port}`, folder], {
-    stdio: ['ignore', 'inherit', 'inherit'],
-  });
-  signal.addEventListener('abort', () => child.kill('SIGKILL'));
-  const exited = new Promise((resolve) => child.once('exit', resolve));
-  const startedAt = performance.now();
-  while (!(await accepts(port))) {
-    const end = child.exitCode ?? child.signalCode;
-    if (end !== null) throw new Error(`limit ended: ${end}`);
-  }
-  return {
-    name: 'limit',
-    pid: child.pid,
-    address: `127.0.0.1:${port}`,
-    readyMs: performance.now() - startedAt,
-    topics: noTopics,
-    async stop() {
-      child.kill('SIGTERM');
-      await exited;
-    },
-  };
-}
-
-function profileArgs(profile) {
-  return profile === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${profile}`];
-}
-
-function accepts(port) {
-  return new Promise((resolve) => {
-    const socket = connect({ port, host: '127.0.0.1' }, () => resolve(true));
-    socket.on('connect', () => socket.destroy()).on('error', () => resolve(false));
-  });
 }

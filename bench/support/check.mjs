@@ -1,30 +1,19 @@
-/** Results held against bench/targets.mjs. */
-import { targets } from '../targets.mjs';
+/** Compares results with bench/guards.mjs. */
+import { guards } from '../guards.mjs';
 import { median, ratiosOf } from './stats.mjs';
 import { columns, number } from './table.mjs';
 
-/**
- * For each target `{ target, values, value, met, metBy, line }`: of each pair, or each run where there is no rival, their median,
- * whether that meets it, and how many of `values` do. `met` is null where the results do not tell.
- */
-export function checkTargets(results) {
-  return targets.map((target) => {
-    const { scenario, figure, rival, least, most } = target;
-    const values = valuesOf(results[scenario], target);
-    const value = median(values);
-    const meets = (each) => (least === undefined ? each <= most : each >= least);
-    const met = value === null ? null : meets(value);
-    const metBy = values.filter(meets).length;
-    const wanted = least === undefined ? `at most ${number(most)}` : `at least ${number(least)}`;
-    const unit = rival === undefined ? '' : ` x ${rival}`;
-    const verdict = { true: 'met     ', false: 'NOT MET ', null: 'not run ' }[met];
-    const line = `${verdict} ${scenario}: ${columns[figure] ?? figure} ${number(value)}${unit}, ${wanted} (${metBy} of ${values.length})`;
-    return { target, values, value, met, metBy, line };
-  });
-}
-
-function valuesOf(result, { figure, rival }) {
-  const { samsa = [], [rival]: theirs = [] } = result?.brokers ?? {};
-  if (rival !== undefined) return ratiosOf(samsa, theirs, figure);
-  return samsa.map((run) => run[figure]).filter((value) => typeof value === 'number');
+/** Returns `{ passed, line }` for each guard of the named scenarios. A guard whose figure was not measured fails. */
+export function checkGuards(scenarios, names) {
+  return guards
+    .filter(({ scenario }) => names.includes(scenario))
+    .map(({ scenario, figure, ratio, value }) => {
+      const { samsa = [], kafka = [] } = scenarios[scenario]?.brokers ?? {};
+      const measured = median(ratio ? ratiosOf(samsa, kafka, figure) : samsa.map((run) => run[figure]));
+      const { min, max } = ratio ?? value;
+      const passed = measured !== null && (min === undefined ? measured <= max : measured >= min);
+      const found = measured === null ? 'not measured' : `${number(measured)}${ratio ? ' x Apache Kafka' : ''}`;
+      const limit = min === undefined ? `at most ${number(max)}` : `at least ${number(min)}`;
+      return { passed, line: `${passed ? 'ok    ' : 'FAILED'} ${scenario}: ${columns[figure]} ${found} (${limit})` };
+    });
 }

@@ -11,12 +11,12 @@ const BATCH_HEADER_BYTES = 61;
 
 /**
  * A batch of records without keys whose values have `recordBytes` bytes: `records` of them, or as many as keep the
- * uncompressed batch within `batchBytes`. `values` is `random` (incompressible), `text` (lz4 makes a half of it) or `similar`
+ * uncompressed batch within `batchBytes`. `values` is `random` (incompressible) or `similar`
  * (lz4 makes a little more than a quarter of it).
  */
 export function batchOf({ recordBytes, records, batchBytes, compression = 'none', values: kind = 'random' }) {
   const timestamp = Date.now();
-  const value = { random: randomValue, text: textValue, similar: similarValue }[kind];
+  const value = { random: randomValue, similar: similarValue }[kind];
   const made = [];
   const build = (count, type) => {
     while (made.length < count) made.push({ key: null, value: value(recordBytes, made.length), timestamp });
@@ -46,19 +46,6 @@ function randomValue(size, number) {
   return bytes;
 }
 
-const WORDS =
-  'status order customer created shipped amount currency address city street number postcode country email phone'.split(
-    ' ',
-  );
-
-/** Words and numbers, as log lines and JSON have them. */
-function textValue(size, number) {
-  const random = randomValue(size, number);
-  let text = '';
-  for (let i = 0; text.length < size; i++) text += `${WORDS[random[i] % WORDS.length]}=${random[i] * number} `;
-  return Buffer.from(text.slice(0, size));
-}
-
 /** Bytes of a similar value that no other has. */
 const OWN_BYTES = 19;
 
@@ -67,7 +54,7 @@ function similarValue(size, number) {
 }
 
 /** One whole frame, its size in front, for each of `partitions`; the frame's place is its correlation id. */
-export function produceFrames({ topicId, partitions, batch, acks }) {
+export function produceFrames({ topicId, partitions, batch }) {
   return partitions.map((index, place) => {
     const writer = new Writer(1024);
     codec(messageNamed('RequestHeader'), FLEXIBLE_HEADER).encode(
@@ -77,7 +64,7 @@ export function produceFrames({ topicId, partitions, batch, acks }) {
     codec(messageNamed('ProduceRequest'), PRODUCE_VERSION).encode(
       {
         transactionalId: null,
-        acks,
+        acks: -1,
         timeoutMs: TIMEOUT_MS,
         topicData: [{ topicId, partitionData: [{ index, records: batch }] }],
       },

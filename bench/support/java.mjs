@@ -3,14 +3,14 @@ import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { runTool, tool } from '../../compat-tests/java/tools.mjs';
 import { benchClassPath } from '../../compat-tests/support/tools.mjs';
+import { holdMemory } from './held-memory.mjs';
 import { cpuSeconds, residentMb } from './proc.mjs';
-import { medians } from './stats.mjs';
 
 /** Before the counted part, for what is new about the run: its topic, its connections. */
-const LATENCY_WARMUP_SECONDS = 3;
-const LATENCY_SECONDS = 10;
+const LATENCY_WARMUP_SECONDS = 2;
+const LATENCY_SECONDS = 5;
 /**
- * Once for each broker. At 1,000 requests a second Apache Kafka's p50 fell from 6 ms to 1.1 in the first 36 s, and to 0.4 to
+ * At 1,000 requests a second Apache Kafka's p50 fell from 6 ms to 1.1 in the first 36 s, and to 0.4 to
  * 0.6 after: the JVM compiles by the number of calls. The client's does, too.
  */
 const LATENCY_BROKER_WARMUP_SECONDS = 45;
@@ -19,6 +19,7 @@ const LATENCY_BROKER_WARMUP_SECONDS = 45;
 export function javaLatencyScenario({ title, rate }) {
   let client;
   const run = async (broker, ...seconds) => {
+    client ??= new MeasuringClient('Latency');
     const topic = await broker.topics.create(1);
     const watched = await watch(broker, () => client.run([broker.address, topic.name, rate, ...seconds]));
     await topic.delete();
@@ -27,23 +28,21 @@ export function javaLatencyScenario({ title, rate }) {
   };
   return {
     title,
-    brokers: ['samsa', 'kafka', 'limit'],
-    async warmUp(broker) {
-      client ??= new MeasuringClient('Latency');
-      await run(broker, LATENCY_BROKER_WARMUP_SECONDS, 1);
-    },
+    kafkaWarmupSeconds: LATENCY_BROKER_WARMUP_SECONDS,
+    warmUp: (broker, seconds) => run(broker, seconds, 1),
     run: (broker) => run(broker, LATENCY_WARMUP_SECONDS, LATENCY_SECONDS),
     end: () => client?.end(),
   };
 }
 
-/** Warm-up of each broker with transactions, whose client and coordinator are as new to their compilers. */
+/** Transactions follow each other without a pause, so the JVM compiles their path sooner. */
 const TRANSACTIONS_BROKER_WARMUP_SECONDS = 30;
 
 /** Transactions of `records` records each, one after the other, by bench/java/Transactions.java. */
 export function javaTransactionsScenario({ title, records }) {
   let client;
   const run = async (broker, ...seconds) => {
+    client ??= new MeasuringClient('Transactions');
     const topic = await broker.topics.create(1);
     const watched = await watch(broker, () => client.run([broker.address, topic.name, records, ...seconds]));
     await topic.delete();
@@ -51,29 +50,31 @@ export function javaTransactionsScenario({ title, records }) {
   };
   return {
     title,
-    brokers: ['samsa', 'kafka'],
-    async warmUp(broker) {
-      client ??= new MeasuringClient('Transactions');
-      await run(broker, TRANSACTIONS_BROKER_WARMUP_SECONDS, 1);
-    },
+    kafkaWarmupSeconds: TRANSACTIONS_BROKER_WARMUP_SECONDS,
+    warmUp: (broker, seconds) => run(broker, seconds, 1),
     run: (broker, { warmupSeconds, seconds }) => run(broker, warmupSeconds, seconds),
     end: () => client?.end(),
   };
 }
 
-/** Share consumers, by bench/java/Queues.java. `argumentsOf(broker, timing)` gives those after the topic. */
-export function javaQueueScenario({ title, mode, argumentsOf }) {
+/** Share consumers, by bench/java/Queues.java. The backlog has `backlogPerSecond` records for each of `--seconds`. */
+export function javaQueueScenario({ title, consumers, backlogPerSecond }) {
   let client;
   const run = async (broker, timing) => {
     client ??= new MeasuringClient('Queues');
     const topic = await broker.topics.create(1);
-    const figures = await client.run([mode, broker.address, topic.name, ...argumentsOf(broker, timing)]);
+    const figures = await client.run([
+      broker.address,
+      topic.name,
+      consumers,
+      Math.round(timing.seconds * backlogPerSecond),
+      broker.pid,
+    ]);
     await topic.delete();
     return { ...figures, residentMb: residentMb(broker.pid) };
   };
   return {
     title,
-    brokers: ['samsa', 'kafka'],
     run,
     end: () => client?.end(),
   };
@@ -106,52 +107,46 @@ class MeasuringClient {
 }
 
 /**
- * How often the consumer's tool reads the records in a run, each time in a new JVM. A reading takes 2 s, for most of which the JVM
- * compiles: one had 0.6 times the MB/s of the one before, with the same broker.
+ * kafka-producer-perf-test with the client's defaults. Unless `throughput` paces it, kafka-consumer-perf-test then reads the same
+ * records. Each tool is a new JVM, so the producer first sends `warmupRecords`, which are not measured.
  */
-const READINGS = 3;
-
-/**
- * kafka-producer-perf-test with the client's defaults, then kafka-consumer-perf-test over the same records, `READINGS` times. A third
- * of the records is the producer's warm-up, on top of `records`.
- */
-export function perfToolsScenario({ title, partitions, recordBytes, records, throughput = -1 }) {
+export function perfToolsScenario({ title, partitions, recordBytes, warmupRecords, records, throughput = -1 }) {
   return {
     title,
-    brokers: ['samsa', 'kafka'],
-    async run(broker) {
+    maxRounds: 3,
+    async run(broker, _timing, { folder }) {
+      if (throughput === -1) holdMemory(folder);
       const topic = await broker.topics.create(partitions);
-      const warmup = Math.floor(records / 2);
-      const all = records + warmup;
+      const all = records + warmupRecords;
       const produced = await watch(broker, () =>
         runTool(tool.producerPerformance, [
-          ...['--topic', topic.name, '--num-records', `${all}`, '--warmup-records', `${warmup}`],
+          ...['--topic', topic.name, '--num-records', `${all}`, '--warmup-records', `${warmupRecords}`],
           ...['--record-size', `${recordBytes}`, '--throughput', `${throughput}`],
           ...['--command-property', `bootstrap.servers=${broker.address}`],
         ]),
       );
       const gigabytes = (all * recordBytes) / 1e9;
-      const readings = [];
-      while (readings.length < READINGS) {
-        const { answer, figures } = await watch(broker, () =>
-          runTool(tool.consumerPerformance, [
-            ...['--bootstrap-server', broker.address, '--topic', topic.name],
-            ...['--num-records', `${all}`, '--timeout', '30000'],
-          ]),
-        );
-        readings.push({
-          consumeMbPerSecond: (consumerRate(answer, all) * recordBytes) / 1e6,
-          consumeCpuPerGb: figures.brokerCpuSeconds / gigabytes,
-          residentMb: figures.residentMb,
-        });
-      }
+      const consumed = throughput === -1 ? await consume(broker, topic, all, gigabytes) : {};
       await topic.delete();
       return {
         ...producerFigures(produced.answer, recordBytes),
         brokerCpuPerGb: produced.figures.brokerCpuSeconds / gigabytes,
-        ...medians(readings),
+        ...consumed,
       };
     },
+  };
+}
+
+async function consume(broker, topic, records, gigabytes) {
+  const { answer, figures } = await watch(broker, () =>
+    runTool(tool.consumerPerformance, [
+      ...['--bootstrap-server', broker.address, '--topic', topic.name],
+      ...['--num-records', `${records}`, '--timeout', '30000'],
+    ]),
+  );
+  return {
+    consumeMbPerSecond: (consumerRate(answer, records) / records) * gigabytes * 1000,
+    consumeCpuPerGb: figures.brokerCpuSeconds / gigabytes,
   };
 }
 

@@ -12,8 +12,6 @@ const ERROR_CODE = 4 + 4 + 1 + 1 + 16 + 1 + 4;
 const READ_BYTES = 256 * 1024;
 /** A ring is so long at least that a wrap-around, which costs a second write, is rare. */
 const RING_BYTES = 1024 * 1024;
-/** With acks=0 nothing comes back: so many bytes may wait for the socket. */
-const UNACKNOWLEDGED_BYTES = 1024 * 1024;
 /** So many requests' times are remembered, for readers that come behind. */
 const TIMES = 65_536;
 
@@ -35,19 +33,17 @@ export class ProduceConnection {
   #readBytes = 0;
   #stopping = false;
   #resolveDrained;
-  #pacer;
-  #dueAt = [];
 
   /**
    * @param partitions that are written to in turn
    * @param latencies a Histogram, from send to answer
    * @param maySend asked before more is sent; after a no, `resume` asks again
    */
-  constructor({ topicId, partitions, batch, acks = -1, inFlight, latencies, maySend = () => true }) {
+  constructor({ topicId, partitions, batch, inFlight, latencies, maySend = () => true }) {
     const least = Math.max(inFlight, Math.ceil(RING_BYTES / batch.length));
     const length = Math.ceil(least / partitions.length) * partitions.length;
     const ring = Array.from({ length }, (_, place) => partitions[place % partitions.length]);
-    const frames = produceFrames({ topicId, partitions: ring, batch, acks });
+    const frames = produceFrames({ topicId, partitions: ring, batch });
     this.#frameBytes = frames[0].length;
     this.#ring = Buffer.concat(frames);
     this.#ringFrames = length;
@@ -56,7 +52,7 @@ export class ProduceConnection {
     this.#maySend = maySend;
   }
 
-  /** When a request was sent, or fell due; they count from 0. */
+  /** When a request was sent; they count from 0. */
   sentAt(number) {
     return this.#sentAt[number % TIMES];
   }
@@ -76,46 +72,15 @@ export class ProduceConnection {
     });
   }
 
-  /** As fast as the broker answers. */
-  start() {
-    this.resume();
-  }
-
   /** Sends what may be sent now. */
   resume() {
     if (this.#stopping) return;
-    if (this.#pacer !== undefined) this.#sendDue();
-    else if (this.#maySend()) this.#send(this.#inFlight - (this.#sent - this.#answered));
+    if (this.#maySend()) this.#send(this.#inFlight - (this.#sent - this.#answered));
   }
 
-  /** At `rate` requests a second, each millisecond those that fell due; one that has to wait is late from then on. */
-  startPaced(rate) {
-    const startedAt = performance.now();
-    let due = 0;
-    this.#pacer = setInterval(() => {
-      const now = performance.now();
-      const wanted = Math.floor(((now - startedAt) * rate) / 1000);
-      for (; due < wanted; due++) this.#dueAt.push(now);
-      this.#sendDue();
-    }, 1);
-  }
-
-  /** Sends without answers to wait for: what the socket takes. */
-  startUnacknowledged() {
-    if (this.#stopping) return;
-    while (this.#socket.writableLength < UNACKNOWLEDGED_BYTES) {
-      const frames = Math.min(this.#inFlight, this.#ringFrames - (this.#sent % this.#ringFrames));
-      this.#write(frames);
-      this.requests += frames;
-      this.#answered += frames;
-    }
-    this.#socket.once('drain', () => this.startUnacknowledged());
-  }
-
-  /** Sends no more; resolves with all that were answered (with acks=0: sent) since the start. */
+  /** Sends no more; resolves with all that were answered since the start. */
   async stop() {
     this.#stopping = true;
-    clearInterval(this.#pacer);
     if (this.#answered < this.#sent) {
       await new Promise((resolve) => {
         this.#resolveDrained = resolve;
@@ -125,16 +90,11 @@ export class ProduceConnection {
     return this.#answered;
   }
 
-  #sendDue() {
-    const frames = Math.min(this.#dueAt.length, this.#inFlight - (this.#sent - this.#answered));
-    if (frames > 0 && this.#maySend()) this.#send(frames);
-  }
-
   #send(frames) {
     const now = performance.now();
     const first = this.#sent;
     for (let i = 0; i < frames; i++) {
-      this.#sentAt[(first + i) % TIMES] = this.#pacer === undefined ? now : this.#dueAt.shift();
+      this.#sentAt[(first + i) % TIMES] = now;
     }
     let left = frames;
     while (left > 0) {

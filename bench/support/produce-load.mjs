@@ -5,7 +5,7 @@ import { serveLoad } from './load-process.mjs';
 import { ProduceConnection } from './produce-connection.mjs';
 
 serveLoad(async (options) => {
-  const { address, partitions, acks, rate, connections: count = 1 } = options;
+  const { address, partitions, connections: count = 1 } = options;
   const { batch, records } = batchOf(options);
   const latencies = new Histogram();
   const connections = [];
@@ -17,11 +17,7 @@ serveLoad(async (options) => {
   }
   return {
     go() {
-      for (const connection of connections) {
-        if (acks === 0) connection.startUnacknowledged();
-        else if (rate !== undefined) connection.startPaced(rate / count);
-        else connection.start();
-      }
+      for (const connection of connections) connection.resume();
     },
     reset() {
       latencies.reset();

@@ -1,49 +1,31 @@
-/** Results on disk: one JSON file, a scenario's newest result in place of the one before. */
+/** A results file holds one run of one commit on one machine. */
 import { spawnSync } from 'node:child_process';
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
-import { availableParallelism, cpus, totalmem } from 'node:os';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { availableParallelism, cpus, release, totalmem } from 'node:os';
+import { dirname } from 'node:path';
+import { kafkaRelease } from '../../compat-tests/support/tools.mjs';
 import { root } from '../../scripts/bootstrap.mjs';
 
 export function readResults(file) {
-  return existsSync(file) ? JSON.parse(readFileSync(file, 'utf8')) : {};
+  return JSON.parse(readFileSync(file, 'utf8'));
 }
 
-/**
- * @param how `{ commit, seconds }`: what was measured, and for how long in each run where the scenario does not say
- * @param append keeps the runs that are there and puts these behind them: so that five pairs may be run one by one
- */
-export function addResult(file, name, result, how, append) {
-  const results = readResults(file);
-  const before = append ? results[name] : undefined;
-  const brokers = before === undefined ? result.brokers : joined(before.brokers, result.brokers);
-  const earlier = (key) => `${before?.measured[key] ?? how[key]}`.split(' and ');
-  const both = (key) => [...new Set([...earlier(key), `${how[key]}`])].join(' and ');
-  const measured = {
-    at: new Date().toISOString(),
-    machine: machine(),
-    commit: both('commit'),
-    seconds: both('seconds'),
-  };
-  results[name] = { title: result.title, brokers, measured };
+export function writeResults(file, results) {
+  mkdirSync(dirname(file), { recursive: true });
   writeFileSync(file, `${JSON.stringify(results, null, 2)}\n`);
 }
 
-/** Runs that followed each other keep the same place: an empty one stands for a broker that was not measured. */
-function joined(before, after) {
-  const pairs = Math.max(0, ...Object.values(before).map((runs) => runs.length));
-  const names = [...new Set([...Object.keys(before), ...Object.keys(after)])];
-  const filled = (runs = []) => [...runs, ...Array.from({ length: pairs - runs.length }, () => ({}))];
-  return Object.fromEntries(names.map((name) => [name, [...filled(before[name]), ...(after[name] ?? [])]]));
-}
-
-/** The commit that is checked out, `+` behind it if the broker's source was altered since. */
-export function commitHere() {
+/** What is measured, and where. The commit ends in `+` if the broker or the benchmark has uncommitted changes. */
+export function describeRun() {
   const git = (...args) => spawnSync('git', args, { cwd: root, encoding: 'utf8' });
-  const isAltered = git('diff', '--quiet', 'HEAD', '--', 'src', 'protocol').status !== 0;
-  return `${git('rev-parse', '--short', 'HEAD').stdout.trim()}${isAltered ? '+' : ''}`;
-}
-
-function machine() {
+  const isModified = git('diff', '--quiet', 'HEAD', '--', 'src', 'protocol', 'bench').status !== 0;
   const memoryGb = Math.round(totalmem() / 1e9);
-  return `${availableParallelism()} cores (${cpus()[0]?.model ?? 'unknown'}), ${memoryGb} GB, Node ${process.version}, ${process.platform}`;
+  return {
+    commit: `${git('rev-parse', '--short', 'HEAD').stdout?.trim()}${isModified ? '+' : ''}`,
+    startedAt: new Date().toISOString(),
+    machine: `${availableParallelism()} cores (${cpus()[0]?.model ?? 'unknown'}), ${memoryGb} GB, Linux ${release()}`,
+    node: process.versions.node,
+    java: /version "(.+?)"/.exec(spawnSync('java', ['-version'], { encoding: 'utf8' }).stderr)?.[1],
+    kafka: kafkaRelease,
+  };
 }

@@ -1,49 +1,46 @@
-/** Runs one scenario: starts the brokers, warms each up, then counts A B A B. */
-import { isCheckout, startBroker } from './brokers.mjs';
+/** Runs one scenario: starts the brokers, warms each up, then measures them in turns (A B A B). */
+import { startBroker } from './brokers.mjs';
 
 /**
- * How long each broker has uncounted runs before those that count; one at least. They are many, since compilers work for long and
- * each new topic sets them back: in `produce-12p-1k` Apache Kafka made 200 MB/s in its first four runs, 500 from the ninth on, and
- * 250 in the first one behind 90 s of load on one topic. In `produce-1p-1k` Samsa took 0.93 CPU s/GB in its first nine runs, 0.81
- * from the tenth on.
+ * Unmeasured runs precede the measured ones for this long. The JVM needs many, because each new topic sets its compiler back: in
+ * `produce-12p-1k` Apache Kafka reached 200 MB/s in its first four runs and 500 MB/s from the ninth on.
  */
-const WARM_UP_SECONDS = 60;
-/** Between signs of life. */
-const PROGRESS_MS = 60_000;
+const KAFKA_WARMUP_SECONDS = 60;
+/** Shorter, to save time. Any error from that is to Samsa's disadvantage. */
+const SAMSA_WARMUP_SECONDS = 15;
 
 /**
- * Answers `{ title, brokers: { name: [figures of a run, …] } }`.
- * @param scenario `title`; `brokers`, the names of those that it can be run against; `run(broker, timing, where, isCounted)`, which answers
- * one run's figures; `warmUp(broker)`, where an uncounted run does not do; `end()` is called after the last run. One with
- * `startsBrokers` gets a broker's name and how to start it instead, `run(name, timing, where)`, and no warm-up; `mostPairs`
- * is for long ones
+ * Returns `{ title, brokers: { name: [figures of a run, …] } }`.
+ * @param scenario has a `title` and `run(broker, timing, where)`, which returns the figures of one run. Optional:
+ * - `start(name, where)` replaces `startBroker`
+ * - `warmUp(broker, seconds)` replaces the unmeasured runs, and `kafkaWarmupSeconds` their duration
+ * - `isCold`: nothing is started or warmed up, and `run` receives the broker's name
+ * - `maxRounds` limits the rounds of a slow scenario
+ * - `end()` is called after the last run
  * @param timing `{ warmupSeconds, seconds }` of a run
- * @param where `{ folder, profile }`, as startBroker takes them
+ * @param where `{ folder, profile }`, as `startBroker` takes them
  */
-export async function runScenario(name, scenario, { against, pairs, timing, where }) {
-  const names = ['samsa', ...against].filter((broker) => isCheckout(broker) || scenario.brokers.includes(broker));
-  const runs = Math.min(pairs, scenario.mostPairs ?? pairs);
+export async function runScenario(name, scenario, { against, rounds: requestedRounds, timing, where }) {
+  const names = ['samsa', ...against];
+  const rounds = Math.min(requestedRounds, scenario.maxRounds ?? requestedRounds);
   const results = Object.fromEntries(names.map((broker) => [broker, []]));
   const started = new Map();
-  const run = (broker, isCounted) => scenario.run(started.get(broker) ?? broker, timing, where, isCounted);
-  const warmUp = async (broker) => {
-    const endMs = performance.now() + WARM_UP_SECONDS * 1000;
-    do await run(broker, false);
-    while (performance.now() < endMs);
+  const repeatRuns = async (broker, seconds) => {
+    const endMs = performance.now() + seconds * 1000;
+    while (performance.now() < endMs) await scenario.run(broker, timing, where);
   };
+  const { start = startBroker, warmUp = repeatRuns, kafkaWarmupSeconds = KAFKA_WARMUP_SECONDS } = scenario;
   try {
-    if (scenario.startsBrokers !== true) {
-      for (const broker of names) {
-        progress(`${name}: warming up ${broker}`);
-        started.set(broker, await startBroker(broker, where));
-        if (timing.warmupSeconds === 0) continue;
-        if (scenario.warmUp === undefined) await warmUp(broker);
-        else await scenario.warmUp(started.get(broker));
-      }
+    for (const broker of scenario.isCold ? [] : names) {
+      progress(`${name}: warming up ${broker}`);
+      started.set(broker, await start(broker, where));
+      if (timing.warmupSeconds === 0) continue;
+      await warmUp(started.get(broker), broker === 'kafka' ? kafkaWarmupSeconds : SAMSA_WARMUP_SECONDS);
     }
-    for (let pair = 1; pair <= runs; pair++) {
+    for (let round = 1; round <= rounds; round++) {
       for (const broker of names) {
-        results[broker].push(await shown(`${name}: ${broker}, run ${pair} of ${runs}`, () => run(broker, true)));
+        progress(`${name}: ${broker}, round ${round} of ${rounds}`);
+        results[broker].push(await scenario.run(started.get(broker) ?? broker, timing, where));
       }
     }
     return { title: scenario.title, brokers: results };
@@ -55,19 +52,6 @@ export async function runScenario(name, scenario, { against, pairs, timing, wher
       ...Array.from(started.values(), (broker) => broker.stop()),
     ]);
     for (const stop of stops) if (stop.status === 'rejected') progress(String(stop.reason));
-  }
-}
-
-/** Does work, and says each minute how long it has taken so far. */
-async function shown(text, work) {
-  progress(text);
-  const startedAt = performance.now();
-  const minutes = () => ((performance.now() - startedAt) / 60_000).toFixed(0);
-  const timer = setInterval(() => progress(`${text}, ${minutes()} min so far`), PROGRESS_MS);
-  try {
-    return await work();
-  } finally {
-    clearInterval(timer);
   }
 }
 

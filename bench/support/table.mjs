@@ -14,27 +14,16 @@ export const columns = {
   p95Ms: 'p95 ms',
   p99Ms: 'p99 ms',
   p999Ms: 'p99.9 ms',
-  closedP99Ms: 'after a close, p99 ms',
   loaderCores: 'loader cores',
   consumeMbPerSecond: 'consume MB/s',
   consumeCpuPerGb: 'consume CPU s/GB',
   firstRecordMs: 'first record ms',
   readyMs: 'ready ms',
   idleMb: 'idle MB',
-  loadedMb: 'after 10 GB, MB',
-  mostMb: 'most MB',
-  thirdQuarterMb: 'third quarter MB',
-  lastQuarterMb: 'last quarter MB',
-  growth: 'last / third quarter',
   joinSeconds: 'all joined s',
   deliverSeconds: 'all read s',
   rebalanceHalfSeconds: 'half the groups rebalanced s',
   rebalanceSeconds: 'last group rebalanced s',
-  connectSeconds: 'all connected s',
-  connectionKb: 'KB a connection',
-  createSeconds: 'topics made s',
-  createdMb: 'RSS MB then',
-  stopSeconds: 'stopped s',
   cpuPerMillion: 'CPU s/million messages',
   batchBytes: 'batch bytes',
 };
@@ -44,7 +33,7 @@ export function tableOf({ title, brokers }) {
   const shown = shownFigures(entries.map(({ median }) => median));
   const header = ['', ...shown.map((key) => columns[key] ?? key)];
   const rows = entries.map(({ name, runs, median }) => [
-    `${name} (${countOf(runs)})`,
+    `${name} (${runs.length})`,
     ...shown.map((key) => `${number(median[key])}${spreadOf(runs.map((run) => run[key]))}`),
   ]);
   const [samsa, ...others] = entries;
@@ -55,13 +44,13 @@ export function tableOf({ title, brokers }) {
 }
 
 /** The figures that any of these medians has, in the columns' order. */
-export function shownFigures(all) {
+function shownFigures(all) {
   const figures = Object.keys(all[0]).filter((key) => all.some((median) => median[key] !== null));
   return figures.sort((a, b) => rank(a) - rank(b));
 }
 
 /** Half the distance from the smallest to the largest run, in percent of the median; empty for one run. */
-export function spreadOf(values) {
+function spreadOf(values) {
   const known = values.filter((value) => typeof value === 'number');
   const width = known.length > 1 ? spread(known) : null;
   return width === null ? '' : ` ±${((width / 2) * 100).toFixed(0)}%`;
@@ -82,14 +71,9 @@ function rank(key) {
   return index === -1 ? Object.keys(columns).length : index;
 }
 
-export function ratio(ours, theirs, figure) {
+function ratio(ours, theirs, figure) {
   const found = median(ratiosOf(ours, theirs, figure));
   return found === null ? '-' : `${found.toFixed(2)}x`;
-}
-
-/** Of those that ran: a broker has an empty run where others were measured without it. */
-export function countOf(runs) {
-  return runs.filter((run) => Object.keys(run).length > 0).length;
 }
 
 function aligned(rows) {

@@ -1,7 +1,6 @@
 /**
- * One producer and consumers at its heels, in one process and on one clock: the producer waits while the slowest
- * consumer is more than so many bytes behind, so what is measured is what the broker takes and hands on together.
- * Latencies are end to end: from sending a batch, or its falling due, to reading it whole.
+ * One producer and one consumer in one process, on one clock. The producer pauses while the consumer lags by more than `LAG_BYTES`,
+ * so the result is the rate that the broker accepts and delivers at once. Latencies are end to end.
  */
 import { checksumOf, FetchConnection, verifyBatch } from './fetch-connection.mjs';
 import { batchOf } from './frames.mjs';
@@ -12,61 +11,52 @@ import { ProduceConnection } from './produce-connection.mjs';
 const LAG_BYTES = 8 * 1024 * 1024;
 
 serveLoad(async (options) => {
-  const { address, consumers: count, rate, verify = false } = options;
+  const { address } = options;
   const { batch, records } = batchOf(options);
   const crc = checksumOf(batch);
   const mostAhead = Math.max(options.inFlight, Math.floor(LAG_BYTES / batch.length));
   const latencies = new Histogram();
   const toAnswer = new Histogram();
-  const consumers = [];
-  const slowest = () => consumers.reduce((least, { position }) => Math.min(least, position), Number.MAX_SAFE_INTEGER);
   const producer = new ProduceConnection({
     ...options,
     partitions: [0],
     batch,
     latencies: toAnswer,
-    // Paced, lateness is what is measured.
-    maySend: rate === undefined ? () => producer.answered - slowest() / records < mostAhead : undefined,
+    maySend: () => producer.answered - consumer.position / records < mostAhead,
+  });
+  const consumer = new FetchConnection({
+    ...options,
+    partitions: [0],
+    onBatch(_partition, baseOffset, _nextOffset, buffer, start, end) {
+      verifyBatch(buffer, start, end, crc);
+      latencies.record(performance.now() - producer.sentAt(baseOffset / records));
+    },
+    onAnswer: () => producer.resume(),
   });
   await producer.connect(address);
-  for (let i = 0; i < count; i++) {
-    const consumer = new FetchConnection({
-      ...options,
-      partitions: [0],
-      onBatch(_partition, baseOffset, _nextOffset, buffer, start, end) {
-        if (verify) verifyBatch(buffer, start, end, crc);
-        latencies.record(performance.now() - producer.sentAt(baseOffset / records));
-      },
-      onAnswer: () => producer.resume(),
-    });
-    await consumer.connect(address);
-    consumers.push(consumer);
-  }
-  const sum = (key) => consumers.reduce((total, consumer) => total + consumer[key], 0);
+  await consumer.connect(address);
   return {
     go() {
-      for (const consumer of consumers) consumer.fetch();
-      if (rate === undefined) producer.start();
-      else producer.startPaced(rate);
+      consumer.fetch();
+      producer.resume();
     },
     reset() {
       latencies.reset();
       producer.requests = 0;
-      for (const consumer of consumers) consumer.reset();
+      consumer.reset();
     },
     report: () => ({
       requests: producer.requests,
-      messages: sum('messages'),
-      bytes: sum('bytes'),
+      messages: consumer.messages,
+      bytes: consumer.bytes,
       latencies: latencies.toJSON(),
       batchBytes: batch.length,
     }),
     async stop() {
-      const answered = await producer.stop();
-      // All of it, by everyone.
-      while (slowest() < answered * records) await new Promise((resolve) => setTimeout(resolve, 5));
-      await Promise.all(consumers.map((consumer) => consumer.stop()));
-      return { messages: answered * records };
+      const messages = (await producer.stop()) * records;
+      while (consumer.position < messages) await new Promise((resolve) => setTimeout(resolve, 5));
+      await consumer.stop();
+      return { messages };
     },
   };
 });

@@ -196,6 +196,6 @@ async function tuneEngine(): Promise<void> {
   // when the processor's caches are cold: single records reach their consumer 8 µs sooner (`latency-1000`).
   setFlagsFromString('--max-inlined-bytecode-size-cumulative=4000');
   // V8 takes the objects of waiting requests for long-lived, and allocates their successors in the old generation. There
-  // they keep whole requests alive, and full collections make the p99 of a work queue several times as long (`queue-wake`).
+  // they keep whole requests alive, and full collections make the p99 of a work queue several times as long.
   setFlagsFromString('--no-allocation-site-pretenuring');
 }

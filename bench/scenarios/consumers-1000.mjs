@@ -11,7 +11,6 @@ const MEMBERS = 10;
 export default {
   title:
     '1,000 consumers in 100 groups: all join, every group reads every record, one of each group leaves, the others read on',
-  brokers: ['samsa', 'kafka'],
   async run(broker) {
     const made = await broker.topics.create(MEMBERS);
     const topic = { name: made.name, topicId: made.topicId, partitions: MEMBERS };

@@ -1,0 +1,1 @@
+export function checkGuards(scenarios: object, names: readonly string[]): { passed: boolean; line: string }[];

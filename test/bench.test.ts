@@ -1,0 +1,26 @@
+/** The logic of `npm run bench -- --check`. Nothing is measured here. */
+import { expect, test } from 'vitest';
+import { checkGuards } from '../bench/support/check.mjs';
+
+function verdicts(name: string, samsa: object[], kafka: object[] = []): boolean[] {
+  return checkGuards({ [name]: { brokers: { samsa, kafka } } }, [name]).map(({ passed }) => passed);
+}
+
+const rates = (...values: number[]) => values.map((requestsPerSecond) => ({ requestsPerSecond }));
+
+test('a ratio guard fails on a regression, but not on one outlier or a slow machine', () => {
+  expect(verdicts('produce-small-16', rates(20_000, 20_000, 80_000), rates(10_000, 10_000, 10_000))).toEqual([false]);
+  expect(verdicts('produce-small-16', rates(20_000, 80_000, 80_000), rates(10_000, 10_000, 10_000))).toEqual([true]);
+  expect(verdicts('produce-small-16', rates(8000), rates(1000))).toEqual([true]);
+});
+
+test('100,000 messages per second must have a p95 below 10 ms', () => {
+  expect(verdicts('pace-100k', [{ messagesPerSecond: 100_000, p95Ms: 9 }])).toEqual([true, true]);
+  expect(verdicts('pace-100k', [{ messagesPerSecond: 100_000, p95Ms: 10 }])).toEqual([true, false]);
+  expect(verdicts('pace-100k', [{ messagesPerSecond: 80_000, p95Ms: 1 }])).toEqual([false, true]);
+});
+
+test('a guard fails if its scenario or Apache Kafka was not measured', () => {
+  expect(verdicts('produce-small-16', rates(80_000))).toEqual([false]);
+  expect(checkGuards({}, ['pace-100k']).map(({ passed }) => passed)).toEqual([false, false]);
+});
