@@ -3,6 +3,7 @@ import { createPrivateKey } from 'node:crypto';
 import { pathToFileURL } from 'node:url';
 import { decodeJwt, SignJWT, UnsecuredJWT } from 'jose';
 import { KafkaError } from '../../protocol/errors.ts';
+import { identityProviderTls } from '../config/security/client-tls.ts';
 import { ConnectionError } from '../net/client-socket.ts';
 import type { Clock } from '../platform/clock.ts';
 import { readUrl } from '../platform/network/web.ts';
@@ -66,7 +67,7 @@ async function newToken(source: TokenSource, ports: Ports): Promise<string> {
   const secret = source.get('sasl.oauthbearer.client.credentials.client.secret') ?? source.get('clientSecret');
   const scope = source.get('sasl.oauthbearer.scope') ?? source.get('scope');
   const form = new URLSearchParams({ grant_type: 'client_credentials', ...(scope ? { scope } : {}) });
-  const headers: Record<string, string> = {};
+  const headers: Record<string, string> = { accept: 'application/json' };
   const assertion = await assertionOf(source, ports);
   if (assertion === undefined) {
     if (clientId === undefined || secret === undefined)
@@ -81,7 +82,8 @@ async function newToken(source: TokenSource, ports: Ports): Promise<string> {
     form.set('client_assertion', assertion);
     if (clientId !== undefined) form.set('client_id', clientId);
   }
-  const answer = JSON.parse(await readUrl(url, { timeoutMs: TIMEOUT_MS, form, headers }));
+  const tls = url.startsWith('https:') ? await identityProviderTls(source) : undefined;
+  const answer = JSON.parse(await readUrl(url, { timeoutMs: TIMEOUT_MS, form, headers, tls }));
   const token = answer?.access_token ?? answer?.id_token;
   if (typeof token !== 'string') throw new Error(`the answer of ${url} has no access_token`);
   return token;

@@ -2,6 +2,7 @@
 
 import { generateKeyPairSync, verify } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
+import type { ServerOptions } from 'node:https';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { ErrorCode } from '../../protocol/errors.ts';
@@ -16,6 +17,7 @@ import { systemRandom } from '../../src/platform/random.ts';
 import { tokenCheck } from '../../src/security/sasl/oauth/tokens.ts';
 import { startHttp } from '../http/support.ts';
 import * as api from '../support/apis.ts';
+import { authority } from '../support/certificates.ts';
 import {
   AUDIENCE,
   ISSUER,
@@ -33,8 +35,8 @@ const LISTENER = {
   'connection.failed.authentication.delay.ms': '0',
 };
 
-async function withProvider() {
-  const provider = await startIdentityProvider();
+async function withProvider(tls?: ServerOptions) {
+  const provider = await startIdentityProvider(tls);
   onTestFinished(provider.close);
   const settings = {
     ...LISTENER,
@@ -179,6 +181,46 @@ it('an address that cannot be read is named without its secrets', async () => {
   const failure = await readUrl('http://name:secret@127.0.0.1:1/keys?key=secret', { timeoutMs: 5000 }).catch(String);
   expect(failure).toContain('http://127.0.0.1:1/keys cannot be read');
   expect(failure).not.toContain('secret');
+});
+
+it('a GET follows redirects that keep the protocol, and a POST follows none', async () => {
+  const { url } = (await withProvider()).provider;
+  const timeoutMs = 60_000;
+  expect(await readUrl(`${url}/redirect?/keys`, { timeoutMs })).toContain('"kid":"first"');
+  await expect(readUrl(`${url}/redirect?file:///keys`, { timeoutMs })).rejects.toThrow('status 307');
+  const form = new URLSearchParams({ assertion: 'secret' });
+  await expect(readUrl(`${url}/redirect?/token`, { timeoutMs, form })).rejects.toThrow('status 307');
+});
+
+describe('an identity provider with a private certificate authority', () => {
+  const ca = authority();
+  const quoted = (pem: string) => `"${pem.replace(/\r?\n/g, '\\n')}"`;
+  const truststore = `ssl.truststore.type="PEM" ssl.truststore.certificates=${quoted(ca.cert)}`;
+  const own = ca.issue({ CN: 'node' });
+  const keystore = `ssl.keystore.type="PEM" ssl.keystore.certificate.chain=${quoted(own.cert)} ssl.keystore.key=${quoted(own.key)}`;
+  const mutualTls = { ...ca.issue({ CN: 'provider' }), ca: ca.cert, requestCert: true };
+  const JAAS = 'listener.name.sasl_plaintext.oauthbearer.sasl.jaas.config';
+
+  it.each([
+    ['is trusted with the truststore in the JAAS entry', ca.issue({ CN: 'provider' }), truststore, true],
+    ['is not trusted without it', ca.issue({ CN: 'provider' }), '', false],
+    ['is not trusted under another host name', ca.issue({ CN: 'provider' }, ['other']), truststore, false],
+    ['gets the client certificate in the JAAS entry', mutualTls, `${truststore} ${keystore}`, true],
+    ['refuses a broker without that certificate', mutualTls, truststore, false],
+  ])('%s', async (_, tls, options, isAccepted) => {
+    const { settings, key } = await withProvider(tls);
+    const { config } = load({ ...settings, [JAAS]: `${MODULE} ${options};` });
+    const check = tokenCheck(config.listeners[0]!.sasl!.mechanisms[0]!.oauth!, new SystemClock(), silentLogger);
+    expect(await check(signedToken(key)).then(Boolean, () => false)).toBe(isAccepted);
+  });
+
+  it('issues tokens to a client with the same options', async () => {
+    const { settings, provider } = await withProvider(mutualTls);
+    const jaas = `${MODULE} clientId="node" clientSecret="node-secret" ${truststore} ${keystore};`;
+    const { port } = await startTestBroker({ ...settings, [JAAS]: jaas });
+    await open(port, { 'sasl.oauthbearer.token.endpoint.url': `${provider.url}/token`, 'sasl.jaas.config': jaas });
+    expect(provider.forms).toEqual([{ grant_type: 'client_credentials' }]);
+  });
 });
 
 it('HTTP takes the same tokens', async () => {

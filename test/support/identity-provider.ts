@@ -1,6 +1,7 @@
 /** An identity provider for tests. It signs with `node:crypto`, so that tokens do not come from the library under test. */
 import { generateKeyPairSync, type KeyObject, sign } from 'node:crypto';
-import { createServer } from 'node:http';
+import { createServer, type RequestListener } from 'node:http';
+import { createServer as createHttpsServer, type ServerOptions } from 'node:https';
 
 export const ISSUER = 'https://login.example';
 export const AUDIENCE = 'kafka';
@@ -26,8 +27,11 @@ export function signedToken({ kid, privateKey }: SigningKey, claims: object = {}
   return `${signed}.${signature.toString('base64url')}`;
 }
 
-/** Serves `/keys`, and `/token` for clients whose secret is their id followed by `-secret`, or that show an assertion. */
-export async function startIdentityProvider() {
+/**
+ * Serves `/keys`, and `/token` for clients whose secret is their id followed by `-secret`, or that show an assertion. Like
+ * Kubernetes' API server, it refuses a request for keys that does not accept their media type. `/redirect?URL` redirects.
+ */
+export async function startIdentityProvider(tls?: ServerOptions) {
   const provider = {
     url: '',
     keys: [signingKey('first')],
@@ -57,12 +61,17 @@ export async function startIdentityProvider() {
       ? [200, { access_token: signedToken(provider.keys[0]!, { sub }), expires_in: 3600 }]
       : [401, { error: 'invalid_client' }];
   };
-  const server = createServer(async (request, response) => {
+  const listener: RequestListener = async (request, response) => {
+    const [path, location] = request.url!.split('?');
+    if (path === '/redirect') return void response.writeHead(307, { location }).end();
+    if (path === '/keys' && !/\*\/\*|application\/jwk-set\+json/.test(request.headers.accept ?? '*/*'))
+      return void response.writeHead(406).end();
     const [status, body] = answer(request.url, request.headers.authorization, (await request.toArray()).join(''));
     response.writeHead(status, { 'content-type': 'application/json' }).end(JSON.stringify(body));
-  });
+  };
+  const server = tls === undefined ? createServer(listener) : createHttpsServer(tls, listener);
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  provider.url = `http://127.0.0.1:${Object(server.address()).port}`;
+  provider.url = `${tls === undefined ? 'http://127.0.0.1' : 'https://localhost'}:${Object(server.address()).port}`;
   return provider;
 }
 

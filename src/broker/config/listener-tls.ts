@@ -6,20 +6,16 @@ import { X509Certificate } from 'node:crypto';
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import { ConfigError } from '../../config/config-error.ts';
-import { opensslCiphers } from '../../config/security/cipher-suites.ts';
+import { negotiated } from '../../config/security/client-tls.ts';
 import { PEM_CERTIFICATE, tlsIdentity, trustedCertificates } from '../../config/security/keystore.ts';
 import { type SslConfig, sslConfig } from '../../config/security/ssl-config.ts';
 import type { Settings } from '../../config/settings.ts';
 import type { Logger } from '../../platform/logging/logger.ts';
 import { oldCertificates } from '../../platform/network/certificate-rules.ts';
-import type { TlsVersion } from '../../platform/network/network.ts';
 import type { ListenerTls } from '../../platform/network/tls-front.ts';
-import { availableCiphers, checkTls } from '../../platform/network/tls-front.ts';
+import { checkTls } from '../../platform/network/tls-front.ts';
 import { subjectName } from '../../security/distinguished-name.ts';
 import { SslPrincipalMapper } from '../../security/ssl-principal-mapper.ts';
-
-/** The oldest first. Java has disabled older versions as well. */
-const VERSIONS: readonly TlsVersion[] = ['TLSv1.2', 'TLSv1.3'];
 
 interface Listener {
   readonly name: string;
@@ -153,24 +149,6 @@ export function warnOfOldCertificates(logger: Logger, listener: string, { cert, 
     `old certificates on ${listener}: ${old.join('; ')}. Java clients accept this. Others refuse it (librdkafka, Python, ` +
       'Node, browsers): issue new ones with SHA-256 and RSA keys of 2048 bits',
   );
-}
-
-/** The settings that both sides of a connection need in common. Throws `ConfigError`. */
-export function negotiated(ssl: SslConfig): Pick<ListenerTls, 'ciphers' | 'minVersion' | 'maxVersion'> {
-  const ciphers = opensslCiphers(`${ssl.prefix}ssl.cipher.suites`, ssl.cipherSuites, availableCiphers());
-  return { ...(ciphers === '' ? {} : { ciphers }), ...versions(ssl) };
-}
-
-function versions({ enabledProtocols, protocol, prefix }: SslConfig): Pick<ListenerTls, 'minVersion' | 'maxVersion'> {
-  const upToProtocol = protocol === 'TLSv1.2' ? VERSIONS.slice(0, 1) : VERSIONS;
-  const enabled =
-    enabledProtocols.length === 0 ? upToProtocol : VERSIONS.filter((each) => enabledProtocols.includes(each));
-  if (enabled.length === 0) {
-    throw new ConfigError(
-      `${prefix}ssl.enabled.protocols=${enabledProtocols} contains no supported version; use TLSv1.2 or TLSv1.3.`,
-    );
-  }
-  return { minVersion: enabled[0]!, maxVersion: enabled.at(-1)! };
 }
 
 /** Throws `ConfigError`. */

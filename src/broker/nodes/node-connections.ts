@@ -121,7 +121,7 @@ export class NodeConnections {
   }
 
   async #loadTls(listener: string): Promise<ClientTls> {
-    const { nodeTls } = await import('./node-tls.ts');
+    const { nodeTls } = await import('../../config/security/client-tls.ts');
     return nodeTls(this.#options.settings(), listener);
   }
 

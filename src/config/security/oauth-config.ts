@@ -15,6 +15,8 @@ interface Claims {
 export interface SignedTokens extends Claims {
   /** A `file:`, `http:` or `https:` address of a JSON Web Key Set. */
   readonly keysUrl: string;
+  /** The options of the JAAS entry. Those that begin with `ssl.` configure HTTPS to `keysUrl`. */
+  readonly jaasOptions: ReadonlyMap<string, string>;
   readonly refreshMs: number;
   readonly retryBackoffMaxMs: number;
   /** Null if any issuer is accepted. */
@@ -77,6 +79,7 @@ export function oauthConfig(
     throw unverified('audience');
   return {
     keysUrl,
+    jaasOptions: jaas ?? new Map(),
     issuer: issuer === '' ? null : issuer,
     audiences,
     refreshMs: Number(value('sasl.oauthbearer.jwks.endpoint.refresh.ms')),

@@ -61,7 +61,8 @@ function portOf(server: Server): number {
   return address.port;
 }
 
-function tlsOptions(host: string, port: number, tls: ClientTls): ConnectionOptions {
+/** Options of `tls.connect` that accept the same certificates as Java. */
+export function tlsOptions(host: string, port: number, tls: ClientTls): ConnectionOptions {
   const { checkServerIdentity, DEFAULT_CIPHERS } = process.getBuiltinModule('node:tls');
   const { verifiesHostName, ...settings } = tls;
   return {

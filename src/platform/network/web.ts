@@ -1,46 +1,80 @@
 /** Small documents from addresses in the configuration, such as the keys and tokens of an identity provider. */
 import { readFile } from 'node:fs/promises';
-import { fileURLToPath } from 'node:url';
+import type { IncomingMessage } from 'node:http';
+import { fileURLToPath, urlToHttpOptions } from 'node:url';
+import { codeOf } from '../failure.ts';
+import type { ClientTls } from './network.ts';
+import { tlsOptions } from './node-network.ts';
 
 export interface WebRequest {
   readonly timeoutMs: number;
   /** Sent with POST. */
   readonly form?: URLSearchParams;
+  /** `accept` allows every media type unless it is set, as in Java. */
   readonly headers?: Readonly<Record<string, string>>;
+  /** For `https:`. By default, Node's certificate authorities are trusted. */
+  readonly tls?: ClientTls | undefined;
 }
 
 const MOST_BYTES = 1024 * 1024;
 /** The part of an error's body that the message shows. */
 const SHOWN_CHARS = 200;
+/** Java's `http.maxRedirects`. */
+const MAX_REDIRECTS = 20;
 
-/** The text at a `file:`, `http:` or `https:` address. Rejects with a message that names the address. Follows no redirect. */
+/**
+ * The text at a `file:`, `http:` or `https:` address. Rejects with a message that names the address. A GET follows redirects
+ * that keep the protocol, as in Java. A POST carries credentials, and follows none.
+ */
 export async function readUrl(url: string, request: WebRequest): Promise<string> {
   try {
-    return url.startsWith('file:') ? await readFile(fileURLToPath(url), 'utf8') : await download(url, request);
-  } catch (cause) {
-    // The reason of a failed `fetch` is in its cause.
-    const { message } = Object(Object(cause).cause ?? cause);
+    return url.startsWith('file:') ? await readFile(fileURLToPath(url), 'utf8') : await download(new URL(url), request);
+  } catch (error) {
+    // The reason of an aborted request is in its cause. The error for a host with several addresses has only a code.
+    const message = Object(Object(error).cause ?? error).message || codeOf(error);
     // The message goes to logs, and an address may have a password or a key in its query.
     const shown = url.replace(/\/\/[^/]*@/, '//').replace(/\?.*/, '');
     throw new Error(`${shown} cannot be read: ${String(message).replaceAll(url, shown)}`);
   }
 }
 
-async function download(url: string, { timeoutMs, form, headers }: WebRequest): Promise<string> {
-  const response = await fetch(url, {
-    ...(form === undefined ? {} : { method: 'POST', body: form }),
-    headers: { accept: 'application/json', ...headers },
-    redirect: 'error',
-    signal: AbortSignal.timeout(timeoutMs),
-  });
-  const chunks: Uint8Array[] = [];
+async function download(firstUrl: URL, request: WebRequest): Promise<string> {
+  const signal = AbortSignal.timeout(request.timeoutMs);
+  for (let url = firstUrl, redirects = 0; ; redirects++) {
+    const response = await send(url, request, signal);
+    const { statusCode: status = 0, headers } = response;
+    const text = await textOf(response);
+    if (status >= 200 && status < 300) return text;
+    const isRedirect = status >= 300 && status < 400 && request.form === undefined && redirects < MAX_REDIRECTS;
+    const next = isRedirect && headers.location !== undefined ? new URL(headers.location, url) : undefined;
+    if (next?.protocol !== url.protocol) throw new Error(`status ${status} ${text.slice(0, SHOWN_CHARS)}`.trim());
+    url = next;
+  }
+}
+
+async function send(url: URL, { form, headers, tls }: WebRequest, signal: AbortSignal): Promise<IncomingMessage> {
+  const { request } = url.protocol === 'https:' ? await import('node:https') : await import('node:http');
+  const target = urlToHttpOptions(url);
+  const contentType = form === undefined ? {} : { 'content-type': 'application/x-www-form-urlencoded' };
+  const options = {
+    ...(tls === undefined ? {} : tlsOptions(target.hostname ?? '', Number(target.port ?? 443), tls)),
+    method: form === undefined ? 'GET' : 'POST',
+    // Some providers refuse requests without a user agent.
+    headers: { accept: '*/*', 'user-agent': 'samsa', ...contentType, ...headers },
+    // Requests are rare, and an idle connection would outlive the broker.
+    agent: false,
+    signal,
+  };
+  return new Promise((resolve, reject) => request(url, options, resolve).on('error', reject).end(form?.toString()));
+}
+
+async function textOf(response: AsyncIterable<Buffer>): Promise<string> {
+  const chunks: Buffer[] = [];
   let bytes = 0;
-  for await (const chunk of response.body ?? []) {
+  for await (const chunk of response) {
     bytes += chunk.length;
-    if (bytes > MOST_BYTES) throw new Error(`the answer has more than ${MOST_BYTES} bytes`);
+    if (bytes > MOST_BYTES) throw new Error(`the response has more than ${MOST_BYTES} bytes`);
     chunks.push(chunk);
   }
-  const text = Buffer.concat(chunks).toString();
-  if (!response.ok) throw new Error(`status ${response.status} ${text.slice(0, SHOWN_CHARS)}`.trim());
-  return text;
+  return Buffer.concat(chunks).toString();
 }

@@ -1,4 +1,5 @@
 import { createLocalJWKSet, errors, type JWTVerifyGetKey } from 'jose';
+import { identityProviderTls } from '../../../config/security/client-tls.ts';
 import type { SignedTokens } from '../../../config/security/oauth-config.ts';
 import type { Clock } from '../../../platform/clock.ts';
 import type { Logger } from '../../../platform/logging/logger.ts';
@@ -54,7 +55,9 @@ export class KeySet {
 
   async #read(): Promise<void> {
     try {
-      this.#keys = createLocalJWKSet(JSON.parse(await readUrl(this.#config.keysUrl, { timeoutMs: TIMEOUT_MS })));
+      const { keysUrl, jaasOptions } = this.#config;
+      const tls = keysUrl.startsWith('https:') ? await identityProviderTls(jaasOptions) : undefined;
+      this.#keys = createLocalJWKSet(JSON.parse(await readUrl(keysUrl, { timeoutMs: TIMEOUT_MS, tls })));
       this.#readMs = this.#clock.monotonic();
     } catch (err) {
       const effect = this.#keys === undefined ? 'all tokens are refused' : 'the previous keys stay in use';
