@@ -34,7 +34,10 @@ interface Tail {
   messages: ConsumedMessage[];
 }
 
-/** A read fetches no more after this time. Gigabytes may belong to aborted transactions, and it then has no messages. */
+/**
+ * After this time, a read stops fetching as soon as it has made progress. Gigabytes may belong to aborted transactions, and it
+ * then has no messages.
+ */
 const MAX_READ_MS = 5000;
 /** The least that a fetch reads of a partition. Most batches are smaller, and others are read one at a time. */
 const MIN_PARTITION_BYTES = 65_536;
@@ -92,6 +95,11 @@ export class NewestReader implements MessageReader {
   async #read(limits: ReadLimits): Promise<ConsumedMessage[]> {
     const { clock, slices } = this.#options;
     const endMs = clock.monotonic() + MAX_READ_MS;
+    const startOffsets = this.offsets;
+    // The next request knows only the offsets, so it would repeat all fetches that have not moved one.
+    const hasTime = (): boolean =>
+      clock.monotonic() < endMs ||
+      [...this.offsets].every(([partition, offset]) => offset === startOffsets.get(partition));
     const taken: ConsumedMessage[] = [];
     let bytes = 0;
     /** Whether the next message of each partition is known. */
@@ -102,7 +110,7 @@ export class NewestReader implements MessageReader {
       if (!isComplete) {
         const unknown = [...this.#tails.values()].filter(isUnknown);
         isComplete = unknown.length === 0;
-        if (!isComplete && hasMemory && clock.monotonic() < endMs) {
+        if (!isComplete && hasMemory && hasTime()) {
           await this.#fetch(unknown, limits);
           hasMemory = this.#hold(this.#waitingBytes());
           continue;

@@ -147,6 +147,20 @@ describe('the newest messages', () => {
       { numRuns: 100 },
     ));
 
+  test('are found even if each fetch takes longer than the time budget of a read', async () => {
+    const large = { gap: 0, times: [1], bytes: 40_000 };
+    const broker = new Broker([new Partition(0, Array(20).fill(large), 0)]);
+    const clock = new SimulatedClock();
+    const fetch = (options: FetchOptions) => clock.advance(6000).then(() => broker.fetch(options));
+    const reader = new NewestReader({
+      ...{ client: { fetch, listOffset: broker.listOffset }, clock, slices: new Scheduler(clock).slices().begin() },
+      ...{ topic: 't', isolation: 'read_committed', memory: { grow: () => true, shrink: () => {} } },
+      ranges: new Map([[0, { start: 0, end: 20 }]]),
+    });
+    const found = await reader.read({ maxMessages: 10, maxBytes: 100_000, maxWaitMs: 0, turn: 0 });
+    expect(found[0]?.offset).toBe(19);
+  });
+
   test('need few fetches, however large the partition and its gaps are', async () => {
     const dense = { gap: 0, times: Array(500).fill(0), bytes: 1000 };
     const batches = [...Array(40).fill(dense), { ...dense, gap: 1_000_000, times: [1] }];

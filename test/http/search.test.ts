@@ -42,8 +42,24 @@ function find(reader: EndlessReader, text: string, maxWaitMs = 0) {
 }
 
 test('a search ends after half a second, or the time that the client wants to wait', async () => {
-  expect(await find(new EndlessReader(100), 'other')).toEqual({ messages: [], searched: 41 });
-  expect(await find(new EndlessReader(100), 'other', 2_000)).toEqual({ messages: [], searched: 191 });
+  expect(await find(new EndlessReader(100), 'other')).toEqual({ messages: [], searched: 50 });
+  expect(await find(new EndlessReader(100), 'other', 2_000)).toEqual({ messages: [], searched: 200 });
+});
+
+test('a search examines what it has read, even if the fetch took longer than its time budget', async () => {
+  expect(await find(new EndlessReader(600), 'other')).toEqual({ messages: [], searched: 10 });
+});
+
+test('a search with an expensive pattern still ends in the middle of what it has read', async () => {
+  const reader = new EndlessReader(1);
+  const message = { topic: 't', partition: 0, timestamp: 0, key: null, headers: [], value: Buffer.from('a') };
+  reader.read = async () => Array.from({ length: 5000 }, (_, offset) => ({ ...message, offset }));
+  const slices = new Scheduler(reader.clock).slices();
+  slices.pause = () => reader.clock.advance(1);
+  const limits = { maxMessages: 1, maxBytes: 1, maxWaitMs: 0, turn: 0 };
+  const { searched } = await search(reader, '/b+/', limits, { clock: reader.clock, slices });
+  expect(searched).toBeLessThanOrEqual(500);
+  expect(reader.offsets.get(0)).toBe(searched);
 });
 
 test('found messages are stored without their batches, and the rest is read again', async () => {

@@ -11,6 +11,11 @@ import { Filter } from './filter.ts';
 /** What one request may read. `next` continues. */
 const MAX_MS = 500;
 const MAX_BYTES = 64 * 1024 * 1024;
+/**
+ * Guaranteed progress: a request examines what it has read for at least this many slices of the event loop, even if slow
+ * fetches or other clients have used up its time.
+ */
+const MIN_SLICES = 100;
 /** A request cannot end within a message, so one that takes longer is refused. */
 const MAX_MESSAGE_MS = 10_000;
 /** What is read at a time. */
@@ -32,6 +37,7 @@ export async function search(
   const filter = new Filter(text);
   const found: ConsumedMessage[] = [];
   let searched = 0;
+  let usedSlices = 0;
   let [readBytes, foundBytes] = [0, 0];
   const startMs = clock.monotonic();
   const leftMs = (ms: number): number => Math.max(0, startMs + ms - clock.monotonic());
@@ -42,7 +48,7 @@ export async function search(
     // The reader goes on until it has messages, so it gets some at the end.
     return isOver() || filter.mayBeIn(batches);
   };
-  while (!isOver()) {
+  do {
     const waitMs = found.length > 0 ? 0 : leftMs(maxWaitMs);
     const piece = await reader.read({ ...limits, ...PIECE, maxWaitMs: waitMs, wants });
     if (piece.length === 0) break;
@@ -56,6 +62,7 @@ export async function search(
           pausedMs ??= clock.monotonic();
           if (clock.monotonic() - pausedMs > MAX_MESSAGE_MS) throw tooSlow(message);
           limits.signal?.throwIfAborted();
+          usedSlices++;
           await slices.pause();
         }
         if (step.done === true) break;
@@ -64,12 +71,12 @@ export async function search(
         found.push(copyOf(message));
         foundBytes += messageBytes(message);
       }
-      const isLate = pausedMs !== undefined && isOver();
+      const isLate = pausedMs !== undefined && usedSlices >= MIN_SLICES && isOver();
       if (found.length < maxMessages && foundBytes < maxBytes && !isLate) continue;
       reader.unread(piece.slice(at + 1));
       return { messages: found, searched: searched + reader.leftOut };
     }
-  }
+  } while (!isOver());
   return { messages: found, searched: searched + reader.leftOut };
 }
 
