@@ -3,3 +3,10 @@
  * the same process must continue. Microtasks run in the order of their creation, so simulations use the real ones.
  */
 export const { queueMicrotask } = globalThis;
+
+const { nextTick } = process;
+
+/** Calls `callback` when no microtask is left, including those that other microtasks queue, and before any timer or I/O. */
+export function afterMicrotasks(callback: () => void): void {
+  queueMicrotask(() => nextTick(callback));
+}

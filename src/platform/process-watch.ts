@@ -90,6 +90,12 @@ export function processStartMs(): number {
   return now() - process.uptime() * 1000;
 }
 
+/** The CPU time that all threads of this process have used. */
+export function cpuTimeMs(): number {
+  const { user, system } = process.cpuUsage();
+  return (user + system) / 1000;
+}
+
 /** How long the event loop takes now to begin its next turn. */
 export async function loopDelayMs(): Promise<number> {
   const startedMs = monotonic();

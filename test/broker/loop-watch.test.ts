@@ -1,3 +1,4 @@
+import { setImmediate } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import { LoopWatch } from '../../src/broker/metrics/loop-watch.ts';
 import { ApiStats, RequestStats } from '../../src/broker/metrics/request-stats.ts';
@@ -35,39 +36,76 @@ class LoopClock implements Clock {
   }
 }
 
-it('names the request that held the event loop, not those after it, and no idle time', () => {
+function watchedLoop() {
   const clock = new LoopClock();
   const stats = new RequestStats(clock);
   const lines: string[] = [];
-  const watch = new LoopWatch(clock, stats, linesLogger(lines));
-  const serve = (api: string, clientId: string, ms: number): void => {
+  let usedCpuMs = 0;
+  const watch = new LoopWatch(clock, stats, linesLogger(lines), () => usedCpuMs);
+  const run = (ms: number, cpuMs = ms): void => {
+    clock.nowMs += ms;
+    usedCpuMs += cpuMs;
+  };
+  const begin = (api: string, clientId: string): void => {
     watch.turn(clock.nowMs);
     stats.began(new ApiStats(`${api}Request`, 0), { clientId, clientHost: '/10.0.0.1' });
-    clock.nowMs += ms;
   };
-  serve('Produce', 'quick', 1);
+  const serve = async (api: string, clientId: string, ms: number, cpuMs = ms): Promise<void> => {
+    begin(api, clientId);
+    run(ms, cpuMs);
+    await setImmediate();
+  };
+  return { clock, watch, lines, run, begin, serve };
+}
+
+it('names the request that held the event loop, not those after it, and no idle time', async () => {
+  const { clock, watch, lines, serve } = watchedLoop();
+  await serve('Produce', 'quick', 1);
   clock.free();
   clock.idle(5000);
   expect(watch.holds.size).toBe(0);
-  serve('Produce', 'quick', 1);
-  serve('Metadata', 'slow', 300);
-  serve('Fetch', 'quick', 1);
+  await serve('Produce', 'quick', 1);
+  await serve('Metadata', 'slow', 300);
+  await serve('Fetch', 'quick', 1);
   clock.free();
   expect([...watch.holds.keys()]).toEqual(['Metadata']);
   expect(watch.holds.get('Metadata')?.count).toBe(1);
-  expect(lines).toHaveLength(1);
-  expect(lines[0]).toContain('Metadata of the client slow');
+  expect(lines).toEqual([expect.stringContaining('Metadata of the client slow ran for 300 ms')]);
   clock.idle(100);
-  for (let i = 0; i < 100; i++) serve('Fetch', `client ${i}`, 3);
+  for (let i = 0; i < 100; i++) await serve('Fetch', `client ${i}`, 3);
   clock.free();
   expect(watch.holds.get('')?.count).toBe(1);
 });
 
-it('does not blame requests for a time without any, such as the start', () => {
-  const clock = new LoopClock();
-  const lines: string[] = [];
-  new LoopWatch(clock, new RequestStats(clock), linesLogger(lines));
-  clock.nowMs += 400;
+it('charges a request for the microtasks of its handler', async () => {
+  const { clock, lines, run, begin } = watchedLoop();
+  begin('Metadata', 'slow');
+  for (let step = 0; step < 10; step++) await Promise.resolve().then(() => run(30));
+  await setImmediate();
   clock.free();
-  expect(lines).toEqual([expect.stringMatching(/waited 380 ms for the event loop: work of the broker itself$/)]);
+  expect(lines).toEqual([expect.stringContaining('Metadata of the client slow ran for 300 ms')]);
+});
+
+it('does not blame a request during which the process got no CPU', async () => {
+  const { clock, watch, lines, serve } = watchedLoop();
+  await serve('ApiVersions', 'innocent', 318, 2);
+  clock.free();
+  expect([...watch.holds.keys()]).toEqual(['']);
+  expect(lines).toEqual([
+    expect.stringContaining('waited 298 ms for the event loop: the process used only 2 ms of CPU'),
+  ]);
+  expect(lines[0]).not.toContain('innocent');
+});
+
+it('does not blame the previous request for work that follows it', async () => {
+  const { clock, watch, lines, run, serve } = watchedLoop();
+  await serve('ApiVersions', 'innocent', 1);
+  run(200);
+  // A slice of background work.
+  watch.turn(clock.nowMs);
+  run(200);
+  await setImmediate();
+  clock.free();
+  expect(lines).toEqual([expect.stringContaining('used 401 ms of CPU time, not attributable to a single request')]);
+  expect(lines[0]).not.toContain('innocent');
 });

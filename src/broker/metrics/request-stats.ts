@@ -43,6 +43,8 @@ export interface LatestRequest extends Sender {
 
 /** Requests of all APIs on all listeners. */
 export class RequestStats {
+  /** How often a request began or continued. */
+  starts = 0;
   #latestApi: ApiStats | undefined;
   #latestSender: Sender | undefined;
 
@@ -66,6 +68,7 @@ export class RequestStats {
 
   /** A request begins or continues. */
   began(api: ApiStats, sender: Sender): void {
+    this.starts++;
     this.#latestApi = api;
     this.#latestSender = sender;
   }
