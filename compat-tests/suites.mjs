@@ -219,6 +219,10 @@ export const suites = {
     does: 'the recipes of docs/recipes: Testcontainers, NestJS, Spring Boot, GitHub Actions, Compose; needs root; `-- NAME` runs one',
     programs: ['recipes/recipes.mjs'],
   },
+  churn: {
+    does: 'an hour of short-lived topics, groups, transactions, queues and connections; heap and RSS level off; `-- --minutes N`',
+    programs: ['churn.mjs'],
+  },
   failover: {
     does: 'how long clients wait when a node is killed, stopped or silent',
     programs: ['cluster/failover.mjs'],

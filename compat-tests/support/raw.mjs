@@ -15,11 +15,13 @@ export class Raw {
   #correlationId = 0;
 
   #answerLimitMs;
+  #clientId;
 
-  static async connect(address, { answerLimitMs = usualLimitMs } = {}) {
+  static async connect(address, { answerLimitMs = usualLimitMs, clientId = 'raw' } = {}) {
     const [host, port] = address.split(':');
     const raw = new Raw();
     raw.#answerLimitMs = answerLimitMs;
+    raw.#clientId = clientId;
     await new Promise((resolve, reject) => {
       raw.#socket = connect({ host, port: Number(port) }, resolve).once('error', reject);
     });
@@ -55,7 +57,7 @@ export class Raw {
         requestApiKey: request.apiKey,
         requestApiVersion: version,
         correlationId: ++this.#correlationId,
-        clientId: 'raw',
+        clientId: this.#clientId,
       },
       writer,
     );

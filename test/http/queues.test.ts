@@ -32,6 +32,18 @@ const receive = async (query = '') => (await post(`receive${query}`)).body.messa
 const settle = ({ receipt }: { receipt: string }, outcome?: string) =>
   post('acknowledge', { receipts: [receipt], outcome });
 
+test('deleting a queue removes its settings, and no other config of the group', async () => {
+  const ownConfigs = async () => (await cli(broker.port, ['config', 'get', 'group', 'jobs'])).stdout;
+  await cli(broker.port, ['config', 'set', 'group', 'jobs', 'share.session.timeout.ms=50000']);
+  await post('settings', { attempts: 3, retryDelayMs: 100, deadLetterTopic: 'dlq.jobs' });
+  await receive();
+  expect(await ownConfigs()).toContain('share.delivery.count.limit');
+  // The consumer behind HTTP leaves its group after 10 s without requests.
+  await broker.clock.advance(10_000);
+  await expect.poll(async () => (await callOn(broker.httpUrl, 'DELETE', '/groups/jobs')).status).toBe(204);
+  expect(await ownConfigs()).toMatch(/^share\.session\.timeout\.ms=50000 .*\n$/);
+});
+
 describe('receive, acknowledge, extend', () => {
   test('the first request gets what was sent before, without a wait, and each message once', async () => {
     await broker.produce('jobs', { key: 'k', value: '{"a":1}', headers: { h: 'v' }, timestamp: broker.clock.now() });

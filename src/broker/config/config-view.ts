@@ -56,10 +56,10 @@ export class ConfigView {
     byOverrides: new WeakMap(),
   };
   /**
-   * The descriptions of resources by their own configs. Most topics and groups have none and share one. They are valid
-   * for the given broker configs.
+   * By resource type, the description that all resources without configs of their own share. Valid for the given broker
+   * configs. Other descriptions are not cached: each takes 11 KB, and clients control their number.
    */
-  #descriptions: DynamicConfigs & { readonly byType: Map<number, WeakMap<Configs, ConfigEntry[]>> } = {
+  #descriptions: DynamicConfigs & { readonly byType: Map<number, ConfigEntry[]> } = {
     ...NO_DYNAMIC_CONFIGS,
     byType: new Map(),
   };
@@ -282,15 +282,14 @@ export class ConfigView {
     describe: (own: Configs, dynamic: DynamicConfigs) => ConfigEntry[],
   ): ConfigEntry[] {
     const dynamic = this.#dynamic();
+    if (own.size > 0) return describe(own, dynamic);
     const { broker, clusterDefault } = this.#descriptions;
     if (dynamic.broker !== broker || dynamic.clusterDefault !== clusterDefault) {
       this.#descriptions = { ...dynamic, byType: new Map() };
     }
     const { byType } = this.#descriptions;
-    const byConfigs = byType.get(resourceType) ?? new WeakMap<Configs, ConfigEntry[]>();
-    byType.set(resourceType, byConfigs);
-    const described = byConfigs.get(own) ?? describe(own, dynamic);
-    byConfigs.set(own, described);
+    const described = byType.get(resourceType) ?? describe(own, dynamic);
+    byType.set(resourceType, described);
     return described;
   }
 

@@ -6,7 +6,8 @@ import type { Cluster } from '../cluster.ts';
 import type { BrokerLink } from '../connection-pool.ts';
 import { throwIfFailed } from '../errors.ts';
 import { existing, LATEST, listOffsets, partitionName, type TopicPartition } from '../offsets.ts';
-import { shareOffsets } from '../share/share-offsets.ts';
+import { removeQueueSettings } from '../share/queue-settings.ts';
+import { isShareGroup, shareOffsets } from '../share/share-offsets.ts';
 import { committedOffsets } from './committed-offsets.ts';
 import { DESCRIBED_TYPES, type Description, describeGroups, type Member } from './descriptions.ts';
 
@@ -73,11 +74,16 @@ export function findGroup(cluster: Cluster, groupId: string): Promise<Group> {
   });
 }
 
-/** Rejects with GROUP_ID_NOT_FOUND, and with NON_EMPTY_GROUP while the group has members. */
+/**
+ * Deletes a group with its offsets, and a queue with its settings. Rejects with GROUP_ID_NOT_FOUND, and with NON_EMPTY_GROUP
+ * while the group has members.
+ */
 export async function deleteGroup(cluster: Cluster, groupId: string): Promise<void> {
+  const isQueue = await isShareGroup(cluster, groupId);
   await cluster.toCoordinator(groupId, DELETE_GROUPS, { groupsNames: [groupId] }, ({ results }) => {
     for (const result of results) throwIfFailed(result, `group ${groupId}`);
   });
+  if (isQueue) await removeQueueSettings(cluster, groupId);
 }
 
 /** A share group's lag leaves out the messages after its start offset that are done. Its partitions have several members. */

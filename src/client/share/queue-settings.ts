@@ -10,6 +10,7 @@ import { isShareGroup } from './share-offsets.ts';
 /** `DescribeConfigsResponse.ConfigSource.GROUP_CONFIG`: set for this group. */
 const SET_FOR_GROUP = 8;
 const BACKOFF_MODE = 'share.release.backoff.mode';
+const COPY_DEAD_LETTERS = 'errors.deadletterqueue.copy.record.enable';
 const DEAD_LETTERS_ALLOWED = 'errors.deadletterqueue.group.enable';
 const DEAD_LETTER_PREFIX = 'errors.deadletterqueue.topic.name.prefix';
 /** How often, and at what interval, a broker is asked whether it has a new config. */
@@ -113,6 +114,23 @@ export async function prepareQueue(
   if (awaited.size > 0) await untilBrokersHave(cluster, groupId, awaited);
 }
 
+/**
+ * Removes the configs that `prepareQueue` writes, which Kafka keeps after their group is deleted. A user without the permissions
+ * for them leaves them in place.
+ */
+export async function removeQueueSettings(cluster: Cluster, groupId: string): Promise<void> {
+  const resource = { type: ConfigResourceType.GROUP, name: groupId };
+  try {
+    const keys = [...Object.values(CONFIG_OF), BACKOFF_MODE, COPY_DEAD_LETTERS];
+    const removals = (await describeConfigs(cluster, resource, { keys }))
+      .filter(({ configSource }) => configSource === SET_FOR_GROUP)
+      .map(({ name }) => ({ name, value: null, configOperation: ConfigOperation.DELETE }));
+    if (removals.length > 0) await alterConfigs(cluster, resource, removals);
+  } catch (error) {
+    if (!(error instanceof KafkaError) || error.error !== 'GROUP_AUTHORIZATION_FAILED') throw error;
+  }
+}
+
 function configsOf(settings: QueueSettings): Map<string, string> {
   const given = new Map<string, string | number | undefined>(Object.entries(settings));
   const configs = new Map<string, string>();
@@ -123,7 +141,7 @@ function configsOf(settings: QueueSettings): Map<string, string> {
     configs.set(BACKOFF_MODE, settings.retryDelayMs === 0 ? 'off' : 'exponential');
   if (settings.retryDelayMs === 0) configs.delete(CONFIG_OF.retryDelayMs);
   // Otherwise a dead letter has only headers.
-  if (settings.deadLetterTopic) configs.set('errors.deadletterqueue.copy.record.enable', 'true');
+  if (settings.deadLetterTopic) configs.set(COPY_DEAD_LETTERS, 'true');
   return configs;
 }
 

@@ -8,9 +8,6 @@ interface Deadline {
   readonly completion: Completion;
 }
 
-/** From this number on, completed entries at the front are removed. */
-const COMPACT_FROM = 256;
-
 export class WriteTimeouts {
   readonly #clock: Clock;
   readonly #timeoutMs: number;
@@ -41,7 +38,8 @@ export class WriteTimeouts {
 
   #skipDone(): void {
     while (this.#deadlines[this.#first]?.completion.isDone === true) this.#first += 1;
-    if (this.#first >= COMPACT_FROM && this.#first * 2 >= this.#deadlines.length) {
+    // A completed write still references its request, records and response, so an idle partition must keep none.
+    if (this.#first > 0 && this.#first * 2 >= this.#deadlines.length) {
       this.#deadlines = this.#deadlines.slice(this.#first);
       this.#first = 0;
     }

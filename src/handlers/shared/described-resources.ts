@@ -21,7 +21,7 @@ export async function describeResources(
 ): Promise<Result[]> {
   const answered = new Set<string>();
   /** The answers by the complete description, because most resources of a type have the same. */
-  const known = new Map<readonly ConfigEntry[], readonly ConfigEntry[]>();
+  const known = new WeakMap<readonly ConfigEntry[], readonly ConfigEntry[]>();
   const results: Result[] = [];
   let count = 0;
   for (const { resourceType, resourceName, configurationKeys } of request.resources) {

@@ -1,0 +1,161 @@
+/**
+ * Creates, uses and deletes topics, groups of all types, transactions, queues and connections, each under a new name, on a broker
+ * with default settings and Node flags. Its heap and RSS must level off. Transactional IDs are reused, since Kafka keeps them
+ * for a week.
+ */
+import assert from 'node:assert/strict';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { parseArgs } from 'node:util';
+import { startSamsaWithHttp } from './support/http-broker.mjs';
+import { Raw } from './support/raw.mjs';
+import { RawProducer } from './support/raw-producer.mjs';
+import { step, until } from './support/scenarios.mjs';
+import { coordinatorReady, countingTopology, joining, StreamsMember, settle } from './support/streams-member.mjs';
+
+const { values } = parseArgs({ options: { minutes: { type: 'string', default: '60' } } });
+const DURATION_MS = Number(values.minutes) * 60_000;
+/** Rounds that run concurrently. Each waits 10 s until the consumer behind HTTP has left its group. */
+const LANES = 12;
+const WINDOWS = 12;
+/** Between the second and the last third of the run. A leak of 1.3 KB per round exceeds the heap's limit in an hour. */
+const MAX_GROWTH_MB = { heap: 2, rss: 15 };
+const TIMEOUT_MS = 120_000;
+const MEMBER_ID_REQUIRED = 79;
+
+const broker = await startSamsaWithHttp();
+const endMs = Date.now() + DURATION_MS;
+let rounds = 0;
+try {
+  await step(`heap and RSS level off in ${values.minutes} minutes of churn`, async () => {
+    const [windows] = await Promise.all([sampleMemory(), ...Array.from({ length: LANES }, (_, lane) => runLane(lane))]);
+    for (const [kind, limitMb] of Object.entries(MAX_GROWTH_MB)) {
+      const lowestOfThird = (third) =>
+        Math.min(...windows.slice((third * WINDOWS) / 3, ((third + 1) * WINDOWS) / 3).map((each) => each[kind]));
+      const growthMb = lowestOfThird(2) - lowestOfThird(1);
+      assert.ok(growthMb <= limitMb, `${kind} grew by ${growthMb.toFixed(1)} MB in the last third`);
+    }
+  });
+} finally {
+  await broker.stop();
+}
+
+/** The lowest values of each window, which are those after a garbage collection. */
+async function sampleMemory() {
+  const windows = [];
+  while (windows.length < WINDOWS) {
+    const windowEndMs = endMs - ((WINDOWS - windows.length - 1) * DURATION_MS) / WINDOWS;
+    const lowest = { heap: Infinity, rss: Infinity };
+    do {
+      const metrics = await http('GET', '/metrics');
+      const megabytes = (name) => Number(new RegExp(`^${name} (\\S+)`, 'm').exec(metrics)[1]) / 1e6;
+      lowest.heap = Math.min(lowest.heap, megabytes('nodejs_heap_size_used_bytes'));
+      lowest.rss = Math.min(lowest.rss, megabytes('process_resident_memory_bytes'));
+      await sleep(2000);
+    } while (Date.now() < windowEndMs);
+    windows.push(lowest);
+    console.log(`# ${rounds} rounds: heap ${lowest.heap.toFixed(1)} MB, RSS ${lowest.rss.toFixed(1)} MB`);
+  }
+  return windows;
+}
+
+async function runLane(lane) {
+  await sleep(lane * 1000);
+  while (Date.now() < endMs) {
+    const name = `churn-${rounds++}`;
+    const raw = await Raw.connect(broker.address, { answerLimitMs: TIMEOUT_MS, clientId: name });
+    try {
+      await round((...args) => raw.request(...args), name, `transactions-${lane}`);
+    } finally {
+      raw.close();
+    }
+  }
+}
+
+async function round(request, topic, transactionalId) {
+  const configs = [{ name: 'retention.ms', value: '3600000' }];
+  const { topics } = await request('CreateTopics', 7, {
+    topics: [{ name: topic, numPartitions: 2, replicationFactor: 1, configs }],
+    timeoutMs: TIMEOUT_MS,
+  });
+  succeeded(...topics);
+  const producer = await RawProducer.init(request, transactionalId);
+  for (const isCommitted of [false, true]) {
+    await producer.send(topic, 0, ['a', 'b']);
+    await producer.end(isCommitted);
+  }
+  await http('POST', '/produce', { topic, value: 'c' });
+  await http('GET', `/topics/${topic}`);
+  await http('GET', `/consume?topic=${topic}&offset=earliest`);
+  const groups = [classicGroup, consumerGroup, streamsGroup].map(async (use) => {
+    const groupId = `${topic}-${use.name}`;
+    await coordinatorReady(request, groupId);
+    await use(request, groupId, topic);
+    succeeded(...(await request('DeleteGroups', 2, { groupsNames: [groupId] })).results);
+  });
+  await Promise.all([...groups, queue(topic)]);
+  const topicNames = [topic, `${topic}-streamsGroup-counts-repartition`, `${topic}-streamsGroup-counts-changelog`];
+  succeeded(...(await request('DeleteTopics', 5, { topicNames, timeoutMs: TIMEOUT_MS })).responses);
+}
+
+async function classicGroup(request, groupId, topic) {
+  const protocols = [{ name: 'range', metadata: Buffer.alloc(0) }];
+  const join = { groupId, sessionTimeoutMs: 60_000, rebalanceTimeoutMs: 60_000, protocolType: 'churn', protocols };
+  const { memberId, errorCode } = await request('JoinGroup', 5, { ...join, memberId: '' });
+  assert.equal(errorCode, MEMBER_ID_REQUIRED);
+  const { generationId } = succeeded(await request('JoinGroup', 5, { ...join, memberId }));
+  const assignments = [{ memberId, assignment: Buffer.from(topic) }];
+  succeeded(await request('SyncGroup', 3, { groupId, memberId, generationId, assignments }));
+  await commit(request, groupId, memberId, generationId, topic);
+  succeeded(await request('LeaveGroup', 2, { groupId, memberId }));
+}
+
+async function consumerGroup(request, groupId, topic) {
+  const heartbeat = async (fields) =>
+    succeeded(await request('ConsumerGroupHeartbeat', 1, { groupId, memberId: groupId, ...fields }));
+  const subscription = { subscribedTopicNames: [topic], subscribedTopicRegex: `${topic}-none.*`, topicPartitions: [] };
+  const { memberEpoch } = await heartbeat({ memberEpoch: 0, rebalanceTimeoutMs: 60_000, ...subscription });
+  await commit(request, groupId, groupId, memberEpoch, topic);
+  await heartbeat({ memberEpoch: -1 });
+}
+
+async function streamsGroup(request, groupId, topic) {
+  const member = new StreamsMember(request, joining(groupId, groupId, countingTopology(groupId, topic)));
+  await until(
+    `the tasks of ${groupId}`,
+    async () => (await member.beat()).activeTasks?.length > 0 || sleep(1000, false),
+    TIMEOUT_MS,
+  );
+  await settle(request, [member]);
+  await member.beat({ memberEpoch: -1 });
+}
+
+async function queue(name) {
+  await http('POST', `/queues/${name}/settings`, { attempts: 3 });
+  const { messages } = JSON.parse(await http('POST', `/queues/${name}/receive?wait=30000`));
+  await http('POST', `/queues/${name}/acknowledge`, { receipts: messages.map(({ receipt }) => receipt) });
+  await http('GET', `/queues/${name}`);
+  await sleep(10_000);
+  const isDeleted = () => http('DELETE', `/groups/${name}`).then(() => true);
+  await until(`queue ${name} to be deleted`, () => isDeleted().catch(() => sleep(500, false)), TIMEOUT_MS);
+}
+
+async function commit(request, groupId, memberId, generationIdOrMemberEpoch, name) {
+  const topics = [{ name, partitions: [{ partitionIndex: 0, committedOffset: 1 }] }];
+  const response = await request('OffsetCommit', 9, { groupId, memberId, generationIdOrMemberEpoch, topics });
+  succeeded(...response.topics[0].partitions);
+}
+
+/** Each request has a new connection. Resolves with the body. */
+async function http(method, path, body) {
+  const headers = { connection: 'close', ...(body === undefined ? {} : { 'content-type': 'application/json' }) };
+  const response = await fetch(broker.url + path, { method, headers, body: JSON.stringify(body) });
+  const text = await response.text();
+  assert.ok(response.ok, `${method} ${path}: ${response.status} ${text}`);
+  return text;
+}
+
+/** Returns the first result. */
+function succeeded(...results) {
+  for (const { errorCode, errorMessage } of results) assert.equal(errorCode, 0, `error ${errorCode}: ${errorMessage}`);
+  return results[0];
+}
