@@ -33,6 +33,16 @@ test('the binaries of koffi are those of the version that tests use', () => {
   expect(locked['node_modules/koffi']?.optionalDependencies).toMatchObject(packageJson.optionalDependencies);
 });
 
+test('bundled libraries require no optional package, which Node would search for in parent directories', () => {
+  const files = readdirSync(join(root, 'dist', 'libraries')).filter((file) => file.endsWith('.cjs'));
+  // Ajv has the names of its own files in strings, for the standalone code that it can generate.
+  const required = files.flatMap((file) =>
+    Array.from(read(`dist/libraries/${file}`).matchAll(/(?<!['`\w.])require\("([^."][^"]*)"\)/g), ([, name]) => name!),
+  );
+  expect(required).toContain('crypto');
+  expect(required.filter((name) => !isBuiltin(name) && !name.startsWith('samsa/libraries/'))).toEqual([]);
+});
+
 test('the build imports only what users have', () => {
   const files = readdirSync(join(root, 'dist'), { recursive: true, encoding: 'utf8' });
   const ours = files.filter((file) => /\.c?js$/.test(file) && !file.startsWith('libraries'));

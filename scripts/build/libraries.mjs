@@ -124,8 +124,8 @@ function settings(imported) {
     // The files that Node would load, not those for bundlers.
     conditions: [],
     supported: { 'dynamic-import': false },
-    // Native accelerators that ws looks for.
-    external: ['bufferutil', 'utf-8-validate'],
+    // ws looks for native accelerators. Node would search all parent directories for them, where other users may write.
+    define: { 'process.env.WS_NO_BUFFER_UTIL': 'true', 'process.env.WS_NO_UTF_8_VALIDATE': 'true' },
     legalComments: 'none',
     metafile: true,
     logLevel: 'error',
