@@ -11,6 +11,7 @@ import { constants } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { loadKoffi } from '../native.ts';
+import { FILE_MODE } from './file-modes.ts';
 
 export interface FileLock {
   /** Releases the lock. The file stays. */
@@ -65,7 +66,7 @@ export async function lockFile(path: string): Promise<FileLock> {
   lockedHere.add(realPath);
   let descriptor: number | undefined;
   try {
-    descriptor = await openDescriptor(realPath, fs.constants.O_RDWR | fs.constants.O_CREAT, 0o666);
+    descriptor = await openDescriptor(realPath, fs.constants.O_RDWR | fs.constants.O_CREAT, FILE_MODE);
     const weakness = lockDescriptor(path, descriptor);
     if (fs.fstatSync(descriptor).nlink > 0) return { weakness, release: () => release(realPath, descriptor!) };
   } catch (error) {

@@ -10,6 +10,7 @@ import { codeOf } from '../failure.ts';
 import { DescriptorWait, descriptorLimit } from './descriptors.ts';
 import { loadSyncFileSystem } from './disk-flush.ts';
 import { type FileLock, lockFile } from './file-lock.ts';
+import { DIRECTORY_MODE, FILE_MODE } from './file-modes.ts';
 import type {
   DirectoryEntry,
   DiskFlusher,
@@ -100,7 +101,7 @@ export class NodeFileSystem implements FileSystem {
   /** If there is no descriptor, the file is not opened and so not changed. */
   async #write(path: string, data: Buffer | string, flush: boolean): Promise<void> {
     await this.#descriptors
-      .run(() => promises.writeFile(path, data, { flush }))
+      .run(() => promises.writeFile(path, data, { flush, mode: FILE_MODE }))
       .catch((error) => refusedAt(path, error));
   }
 
@@ -163,7 +164,7 @@ export class NodeFileSystem implements FileSystem {
 
   async makeDirectory(path: string): Promise<void> {
     try {
-      await promises.mkdir(path, { recursive: true });
+      await promises.mkdir(path, { recursive: true, mode: DIRECTORY_MODE });
     } catch (failure) {
       if (codeOf(failure) !== 'ENOENT') throw failure;
       // For errors that Node does not expect, such as a read-only file system, it reports that the path does not exist.
@@ -378,7 +379,7 @@ function after(buffers: readonly Buffer[], written: number): readonly Buffer[] {
 
 function openDescriptor(path: string, flags: number): Promise<number> {
   return new Promise((resolve, reject) => {
-    fs.open(path, flags, 0o666, (error, descriptor) => (error === null ? resolve(descriptor) : reject(error)));
+    fs.open(path, flags, FILE_MODE, (error, descriptor) => (error === null ? resolve(descriptor) : reject(error)));
   });
 }
 
