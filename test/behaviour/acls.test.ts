@@ -358,3 +358,17 @@ describe('without an entry that allows it', () => {
     expect(await names()).toEqual(['orders', '__consumer_offsets']);
   });
 });
+
+it.each([
+  ['samsa.auto.balance.moves', '{"bytesPerSecond":1,"moves":[]}'],
+  ['samsa.auto.balance', 'true'],
+  ['samsa.balance.excluded.brokers', '1'],
+])('%s reassigns partitions, so it needs ALTER on the cluster as well as ALTER_CONFIGS', async (name, value) => {
+  const alterWith = async (...operations: number[]) => {
+    const { client } = await guarded(...operations.map((operation) => ({ ...ADMIN, operation })));
+    const resources = [{ resourceType: 4, resourceName: '', configs: [{ name, value, configOperation: 0 }] }];
+    return (await client.request(api.incrementalAlterConfigs, 1, { resources })).responses[0]!.errorCode;
+  };
+  expect(await alterWith(AclOperation.ALTER_CONFIGS)).toBe(CLUSTER_AUTHORIZATION_FAILED);
+  expect(await alterWith(AclOperation.ALTER_CONFIGS, AclOperation.ALTER)).toBe(NONE);
+});

@@ -8,7 +8,7 @@ import type { Decision } from '../../metadata/control/decision.ts';
 import { AlterConfigOp, type AlteredConfigs } from '../../metadata/controller-requests.ts';
 import { AclOperation } from '../../metadata/image/acls.ts';
 import { ConfigResource } from '../../metadata/image/image.ts';
-import { checkConfigAccess } from '../access/access.ts';
+import { checkConfigAccess, clusterForbidden, mayDoToCluster } from '../access/access.ts';
 import type { BrokerContext } from '../context.ts';
 import type { RequestContext } from '../request-context.ts';
 
@@ -33,6 +33,8 @@ export interface Alteration<R extends Resource> {
 }
 
 const LISTENER_SSL = /^listener\.name\.[^.]+\.ssl\./;
+/** These configs make the brokers reassign partitions, so they also need the permission of AlterPartitionReassignments. */
+const BALANCING = /^samsa\.(?:auto\.)?balance\b/;
 const SETTING: ReadonlySet<number> = new Set([AlterConfigOp.SET, AlterConfigOp.DELETE]);
 /** The types that the controller stores. */
 const KEPT_TYPES: ReadonlySet<number> = new Set([
@@ -160,6 +162,8 @@ function beforehand<R extends Resource>(
     const isOfController = listenerType === 'controller' && resourceType === ConfigResource.BROKER_LOGGER;
     const operation = isOfController ? AclOperation.CLUSTER_ACTION : AclOperation.ALTER_CONFIGS;
     checkConfigAccess(broker, context, operation, resourceType, resourceName);
+    const reassigns = resourceType === ConfigResource.BROKER && configs.some(({ name }) => BALANCING.test(name));
+    if (reassigns && !mayDoToCluster(broker, context, AclOperation.ALTER)) throw clusterForbidden();
     if (listenerType === 'broker' && resourceType === ConfigResource.BROKER) {
       if (resourceName !== '') checkNodeId(resourceName, config.nodeId);
       for (const each of configs) checkIsList(each);
