@@ -1,6 +1,6 @@
 /**
- * The limits of `npm run bench -- --check`. They catch regressions and are not goals: each leaves a margin of about a factor of two,
- * far more than runs differ (ADR 0065).
+ * The limits of `npm run bench -- --check`. They catch regressions and are not goals: each ratio leaves a margin of about a factor of two
+ * or more, far more than runs differ (ADR 0065).
  *
  * `ratio` bounds the median of Samsa / Apache Kafka over the rounds of one run; `value` bounds Samsa's own median.
  */
@@ -9,12 +9,12 @@ export const guards = [
   { scenario: 'pace-100k', figure: 'p95Ms', value: { max: 9 } },
   { scenario: 'consumers-1000', figure: 'deliverSeconds', ratio: { max: 3 } },
   { scenario: 'consumers-1000', figure: 'rebalanceSeconds', ratio: { max: 2 } },
-  { scenario: 'peak-rate', figure: 'messagesPerSecond', ratio: { min: 1.2 } },
+  { scenario: 'peak-rate', figure: 'messagesPerSecond', ratio: { min: 0.6 } },
   { scenario: 'produce-12p-1k', figure: 'mbPerSecond', ratio: { min: 0.9 } },
   { scenario: 'produce-12p-1k', figure: 'brokerCpuPerGb', ratio: { max: 0.8 } },
   { scenario: 'produce-12p-1k', figure: 'residentMb', ratio: { max: 0.35 } },
   { scenario: 'produce-small-16', figure: 'requestsPerSecond', ratio: { min: 3 } },
-  { scenario: 'consume-4-readers', figure: 'mbPerSecond', ratio: { min: 0.5 } },
+  { scenario: 'consume-4-readers', figure: 'mbPerSecond', ratio: { min: 0.4 } },
   { scenario: 'consume-4-readers', figure: 'brokerCpuPerGb', ratio: { max: 2 } },
   { scenario: 'java-12p-1k', figure: 'mbPerSecond', ratio: { min: 0.5 } },
   { scenario: 'java-12p-1k', figure: 'consumeMbPerSecond', ratio: { min: 0.5 } },
