@@ -1,6 +1,8 @@
-/** The logic of `npm run bench -- --check`. Nothing is measured here. */
+/** The logic of `npm run bench -- --check` and `--report`. Nothing is measured here. */
+import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { checkGuards } from '../bench/support/check.mjs';
+import { withResults } from '../bench/support/report.mjs';
 
 function verdicts(name: string, samsa: object[], kafka: object[] = []): boolean[] {
   return checkGuards({ [name]: { brokers: { samsa, kafka } } }, [name]).map(({ passed }) => passed);
@@ -23,4 +25,10 @@ test('100,000 messages per second must have a p95 below 10 ms', () => {
 test('a guard fails if its scenario or Apache Kafka was not measured', () => {
   expect(verdicts('produce-small-16', rates(80_000))).toEqual([false]);
   expect(checkGuards({}, ['pace-100k']).map(({ passed }) => passed)).toEqual([false, false]);
+});
+
+test('the table in docs/performance.md shows the published results', () => {
+  const read = (path: string) => readFileSync(new URL(`../docs/${path}`, import.meta.url), 'utf8');
+  const document = read('performance.md');
+  expect(document).toBe(withResults(document, JSON.parse(read('performance/results.json'))));
 });

@@ -1,0 +1,1 @@
+export function withResults(document: string, results: object): string;
