@@ -362,12 +362,19 @@ test('a client inside the process needs no authentication', async () => {
   expect(topic?.errorCode).toBe(ErrorCode.NONE);
 });
 
-test('a stop does not wait for delayed authentication failures or silent connections', async () => {
-  const { raw, stop } = await startSasl({ 'connection.failed.authentication.delay.ms': '200' });
-  const [refused, silent] = await Promise.all([raw(), raw()]);
+test('a graceful shutdown sends a delayed authentication failure, and does not wait for idle connections', async () => {
+  const lines: string[] = [];
+  const { raw, stop, metric } = await startSasl({ 'connection.failed.authentication.delay.ms': '200' }, lines);
+  const idle = await raw();
+  await idle.request(api.saslHandshake, 1, { mechanism: 'PLAIN' });
+  const refused = await raw();
   await refused.request(api.saslHandshake, 1, { mechanism: 'PLAIN' });
-  const answer = refused.request(api.saslAuthenticate, 2, plain('alice', 'x'));
-  await Promise.all([stop(), answer.catch(() => {}), refused.closed, silent.closed]);
+  const response = refused.request(api.saslAuthenticate, 2, plain('alice', 'x'));
+  await expect.poll(() => metric('_failed_authentication_total'), { interval: 1 }).toBe(1);
+  await Promise.all([stop(), refused.closed, idle.closed]);
+  expect(await response).toMatchObject({ errorCode: ErrorCode.SASL_AUTHENTICATION_FAILED });
+  // Logged for the connections that are still open when the shutdown timeout expires.
+  expect(lines).not.toContain('closed connections whose requests had not ended before the stop');
 });
 
 test('500 incomplete or failed logins do not prevent others from authenticating', { tags: 'long' }, async () => {
