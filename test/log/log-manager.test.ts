@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import type { KafkaError } from '../../protocol/errors.ts';
 import { LogManager, type LogManagerOptions } from '../../src/log/directories/log-manager.ts';
 import { defaultLogConfig } from '../../src/log/log-config.ts';
@@ -273,6 +273,56 @@ describe('LogManager', () => {
     for (const log of [...logs.all()]) await log.abandon();
     fs.crash();
     expect(await text(fs, '/data/orders-0/partition.metadata')).toBe(`version: 0\ntopic_id: ${TOPIC_ID}`);
+  });
+
+  it('ignores a partition without a log when it deletes logs or sets them aside', async () => {
+    const logs = await bench().open();
+    await logs.getOrCreate(ORDERS, TOPIC_ID);
+    const absent = { topic: 'orders', partition: 1 };
+    await logs.setAside(absent);
+    await logs.delete([absent, ORDERS]);
+    expect([...logs.all()]).toEqual([]);
+    await logs.close();
+  });
+
+  it('repairs a partition.metadata whose topic ID has one damaged character', async () => {
+    const { fs, open } = bench({ topicId: () => TOPIC_ID });
+    const logs = await open();
+    await append(await logs.getOrCreate(ORDERS, TOPIC_ID), batch(['a']));
+    await logs.close();
+    const path = '/data/orders-0/partition.metadata';
+    await fs.writeFile(path, `version: 0\ntopic_id: X${TOPIC_ID.slice(1)}`);
+    const again = await open();
+    expect(again.get(ORDERS)?.topicId).toBe(TOPIC_ID);
+    expect(await text(fs, path)).toBe(`version: 0\ntopic_id: ${TOPIC_ID}`);
+    await again.close();
+  });
+
+  it('reports lost records if a log was damaged after a graceful shutdown', async () => {
+    const { fs, open } = bench();
+    const logs = await open();
+    const log = await logs.getOrCreate(ORDERS, TOPIC_ID);
+    for (const value of values('v', 2)) await append(log, batch([value]));
+    await logs.close();
+    const intact = await open();
+    expect(intact.haveLostRecords).toBe(false);
+    await intact.close();
+    const path = '/data/orders-0/00000000000000000000.log';
+    await fs.writeFile(path, (await fs.readFile(path)).subarray(0, -1));
+    const damaged = await open();
+    expect([damaged.haveLostRecords, damaged.get(ORDERS)?.logEndOffset]).toEqual([true, 1]);
+    await damaged.close();
+  });
+
+  it('warns about a checkpoint of an unknown version, with its path', async () => {
+    const warn = vi.fn();
+    const { fs, open } = bench({ logger: { ...silentLogger, warn } });
+    await (await open()).close();
+    await fs.writeFile('/data/log-start-offset-checkpoint', '1\n0\n');
+    await (await open()).close();
+    expect(warn.mock.calls.map(([{ err }]) => err.message)).toEqual([
+      '/data/log-start-offset-checkpoint: version "1" in line 1; it must be 0',
+    ]);
   });
 
   it('lets a topic be deleted whose disk failed', async () => {

@@ -254,3 +254,10 @@ function anyBatch(float: () => number, step: number, nextSequence: () => number)
   }
   return made;
 }
+
+it('an uncompressed batch with few records is validated on the event loop, not in a worker', async () => {
+  const { log, executor } = await bench({ compressionType: 'uncompressed' });
+  const appended = append(log, large('a'));
+  expect(executor.held).toEqual([]);
+  expect(await appended).toMatchObject({ baseOffset: 0 });
+});

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { MemoryFileSystem } from '../../src/platform/files/memory-file-system.ts';
 import { isTried } from '../support/long.ts';
 import { append, batch, DIRECTORY, marker, openLog, produced, readAll, values } from './fixture.ts';
 
@@ -87,6 +88,17 @@ describe('recovery', () => {
     await fs.writeFile(LAST, corrupt);
     expect((await reopen({ recoveryPoint: log.recoveryPoint })).logEndOffset).toBe(5);
     expect((await reopen({ recoveryPoint: 1 })).logEndOffset).toBe(1);
+  });
+
+  it('with flush.messages=1 flushes the records that a killed process wrote, before it serves them', async () => {
+    const { log, fs, reopen } = await openLog({}, { fs: new MemoryFileSystem({ tracksDurability: true }) });
+    for (const value of values('v', 20)) await append(log, batch([value]));
+    await log.abandon();
+    const recovered = await reopen({ config: { ...log.config, flushMessages: 1 } });
+    expect(recovered.recoveryPoint).toBe(20);
+    await recovered.abandon();
+    fs.crash();
+    expect(await readAll(await reopen())).toHaveLength(20);
   });
 
   it('scans nothing after a clean stop', async () => {

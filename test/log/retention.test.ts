@@ -33,6 +33,35 @@ describe('deleteOldSegments', () => {
     expect(await log.deleteOldSegments()).toBe(0);
   });
 
+  it('uses the modification time of a segment whose records have no timestamp', async () => {
+    const { log, clock } = await openLog({ retentionMs: 5000 });
+    await append(log, batch(['a'], { timestamp: -1 }));
+    await clock.advance(4000);
+    await append(log, batch(['b'], { timestamp: -1 }));
+    log.updateHighWatermark(2);
+    await clock.advance(5000);
+    expect(await log.deleteOldSegments()).toBe(0);
+    await clock.advance(1);
+    expect(await log.deleteOldSegments()).toBe(1);
+  });
+
+  it.each([
+    ['its records', NOW],
+    ['its file, if its records are from the future', NOW + 60_000],
+  ])('rolls the active segment of a tiered log after local.retention.ms, by the age of %s', async (_, timestamp) => {
+    const tiering = { isCopying: true, localRetentionMs: 5000, localRetentionBytes: -1, copyLagMs: 0, copyLagBytes: 0 };
+    const { log, clock } = await openLog({ tiering });
+    await append(log, batch(['a'], { timestamp }));
+    log.updateHighWatermark(1);
+    await clock.advance(5000);
+    await log.tiered.deleteOldSegments(true);
+    expect(log.tiered.copyableEnd).toBe(0);
+    await clock.advance(1);
+    // The segment stays until it has been copied.
+    expect(await log.tiered.deleteOldSegments(true)).toBe(0);
+    expect(log.tiered.copyableEnd).toBe(1);
+  });
+
   it('does not believe a damaged time index', async () => {
     const { log, fs, reopen } = await tenBatches({ retentionMs: 60_000 });
     await log.close();

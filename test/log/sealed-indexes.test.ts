@@ -5,12 +5,14 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { Log, type LogOptions } from '../../src/log/log.ts';
 import { defaultLogConfig, type LogConfig } from '../../src/log/log-config.ts';
 import { IndexCache } from '../../src/log/segments/index-cache.ts';
+import { OffsetIndex } from '../../src/log/segments/offset-index.ts';
 import { OpenFiles } from '../../src/log/segments/open-files.ts';
+import { TimeIndex } from '../../src/log/segments/time-index.ts';
 import { TailBudget } from '../../src/log/tail-cache.ts';
 import { SimulatedClock } from '../../src/platform/clock.ts';
 import { NodeFileSystem } from '../../src/platform/files/node-file-system.ts';
 import { silentLogger } from '../../src/platform/logging/logger.ts';
-import { append, batch, NOW, readAll, TOPIC_ID } from './fixture.ts';
+import { append, batch, DIRECTORY, NOW, openLog, readAll, TOPIC_ID } from './fixture.ts';
 
 const BATCHES = 1500;
 /** An entry for every batch: 600 batches make an index of 4,800 bytes, more than a page. */
@@ -131,6 +133,27 @@ it('a damaged index is rebuilt from the log', async () => {
   expect(await again.offsetForTimestamp(NOW + 500)).toMatchObject({ offset: 500 });
   expect(await again.offsetForTimestamp(NOW + 700)).toMatchObject({ offset: 700 });
   await again.close();
+});
+
+it('a rebuilt time index has the largest timestamp, also if it is not in the last batch', async () => {
+  const { log, fs, reopen } = await openLog({ segmentBytes: 3 * value(0).length });
+  for (const index of [10, 50, 20, 60]) await append(log, value(index));
+  await log.close();
+  await fs.remove(`${DIRECTORY}/00000000000000000000.timeindex`);
+  const again = await reopen({ wasCleanlyClosed: true });
+  again.updateHighWatermark(4);
+  expect(await again.offsetForTimestamp(NOW + 40)).toMatchObject({ offset: 1, timestamp: NOW + 50 });
+});
+
+it('the index cache evicts the least recently used indexes above its heap limit', () => {
+  const cache = new IndexCache({ heapBytes: 30_000 });
+  const indexes = () => ({ offsets: new OffsetIndex(0, Buffer.alloc(12_000)), times: new TimeIndex(0) });
+  const [first, second, third] = [{}, {}, {}];
+  cache.set(first, indexes());
+  cache.set(second, indexes());
+  cache.get(first);
+  cache.set(third, indexes());
+  expect([first, second, third].map((segment) => cache.get(segment) !== undefined)).toEqual([true, false, true]);
 });
 
 function noTail(): NonNullable<LogOptions['tailBudget']> {

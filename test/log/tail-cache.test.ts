@@ -113,6 +113,15 @@ describe('TailCache', () => {
     expect(records!.buffer.byteLength).toBeLessThan(2 * small.length);
   });
 
+  it('does not retain the pooled memory of a request from which it copied a small batch', () => {
+    const budget = new TailBudget();
+    const request = budget.buffers.take(256 * 1024);
+    at(0).copy(request);
+    new TailCache(budget).append(0, 2, request.subarray(0, SIZE));
+    budget.buffers.release(request);
+    expect(budget.buffers.freeBytes).toBe(256 * 1024);
+  });
+
   it('keeps little memory for small appends, whatever else is allocated between them', () => {
     const cache = new TailCache(new TailBudget());
     const others: Buffer[] = [];

@@ -59,6 +59,12 @@ describe('a leader refuses', () => {
     });
   });
 
+  it('bytes after several batches, and reports how many', async () => {
+    const { log } = await openLog();
+    const records = Buffer.concat([batch(['a']), batch(['b']), Buffer.alloc(3)]);
+    await expect(append(log, records)).rejects.toThrow(/^3 bytes follow the last whole batch for orders-0/);
+  });
+
   it('a batch above max.message.bytes, or above a whole segment', async () => {
     const size = batch(['a']).length;
     const { log } = await openLog({ maxMessageBytes: size });
@@ -269,3 +275,12 @@ function withChecksum(bytes: Buffer): Buffer {
   bytes.writeUInt32BE(~crc >>> 0, 17);
   return bytes;
 }
+
+// As in Kafka's `UnifiedLog`, which applies producer checks only to batches with a producer ID.
+it('a batch without a producer ID opens no transaction, even if it has the transactional flag', async () => {
+  const { log } = await openLog();
+  const flagged = changed((bytes) => bytes.writeInt16BE(0x10, 21));
+  await log.appendAsLeader(flagged, { leaderEpoch: 0, origin: 'client', mustBeVerified: true });
+  log.updateHighWatermark(2);
+  expect(log.lastStableOffset).toBe(2);
+});

@@ -50,6 +50,18 @@ async function bench(config: Partial<LogConfig> = {}, options: Partial<LogOption
 }
 
 describe('compaction', () => {
+  it('compacts a segment that is larger than its I/O buffer', async () => {
+    const { log, clock } = await bench();
+    const value = (index: number) => String(index).padEnd(10_000, '.');
+    for (let index = 0; index < 20; index++) await write(log, keyed([[`key${index % 2}`, value(index)]]));
+    await roll(log);
+    await compact(log, clock, { ioBytes: 64 * 1024 });
+    expect(await readAll(log)).toEqual([
+      [18, value(18)],
+      [19, value(19)],
+    ]);
+  });
+
   it('keeps the last value of each key, at its offset', async () => {
     const { log, clock } = await bench();
     await write(
