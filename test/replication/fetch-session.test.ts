@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { ErrorCode } from '../../protocol/errors.ts';
 import { ZERO_UUID } from '../../protocol/wire/uuid-text.ts';
 import { SimulatedClock } from '../../src/platform/clock.ts';
@@ -27,9 +27,9 @@ function partition(index: number, fetchOffset = 0): FetchPartition {
   };
 }
 
-function cache(slots = 10) {
+function cache(slots = 10, random = seededRandom(7)) {
   const clock = new SimulatedClock();
-  const sessions = new FetchSessionCache({ slots, clock, random: seededRandom(7) });
+  const sessions = new FetchSessionCache({ slots, clock, random });
   const context = (
     sessionId: number,
     sessionEpoch: number,
@@ -145,6 +145,23 @@ describe('fetch sessions (KIP-227)', () => {
     const other = open(1);
     expect(context(other, 1, [], [partition(0)]).partitions).toEqual([]);
     expect(sessions.size).toBe(0);
+  });
+
+  it('never get the ID 0, which means no session', () => {
+    const random = seededRandom(7);
+    vi.spyOn(random, 'bytes').mockReturnValueOnce(Buffer.alloc(4));
+    expect(cache(10, random).open(1)).toBeGreaterThan(0);
+  });
+
+  it('of a follower evict the smallest consumer session from a full cache', () => {
+    const { context, open } = cache(3);
+    const ids = [open(2), open(1), open(3)];
+    expect(context(0, 0, [partition(0)], [], true).settle([QUIET]).sessionId).toBeGreaterThan(0);
+    expect(ids.map((id) => context(id, 1, []).errorCode)).toEqual([
+      ErrorCode.NONE,
+      ErrorCode.FETCH_SESSION_ID_NOT_FOUND,
+      ErrorCode.NONE,
+    ]);
   });
 
   it('are bounded: a full cache gives no session until one is stale', async () => {

@@ -1,8 +1,11 @@
 /** Followers of a leader that the test plays. */
-import { describe, expect, it } from 'vitest';
+
+import { describe, expect, it, vi } from 'vitest';
 import { ErrorCode, KafkaError } from '../../protocol/errors.ts';
 import type { fetchRequest } from '../../protocol/schema/01-fetch.ts';
 import type { Encodable } from '../../protocol/schema/table.ts';
+import { encodeProducerSnapshot } from '../../src/log/appends/producer-snapshot.ts';
+import type { LocalStart } from '../../src/log/remote-part.ts';
 import { silentLogger } from '../../src/platform/logging/logger.ts';
 import { type FetchAnswer, Fetcher, type LeaderLog } from '../../src/replication/fetching/fetcher.ts';
 import type { Partition } from '../../src/replication/partition.ts';
@@ -31,7 +34,7 @@ class Bench {
     this.fetcher = new Fetcher({
       limits: { maxWaitMs: 500, minBytes: 1, maxBytes: 10_000, partitionMaxBytes: 1000, maxBackoffMs: MAX_BACKOFF_MS },
       localBrokerId: 2,
-      tieredLeader: () => Promise.reject(new Error('no topic is tiered')),
+      tieredLeader: async () => ({ logStartOffset: 0, firstOffset: 5, endOfEpoch: vi.fn() }),
       brokerEpoch: () => 102,
       clock: replicas.clock,
       throttle: throttle(replicas, 'follower', 2, () => this.bytesPerSecond),
@@ -224,5 +227,40 @@ describe('a fetcher', () => {
     bench.replicas.elect(1);
     await bench.follow();
     expect(bench.waiting).toMatchObject([{ sessionEpoch: 0, topics: [{ partitions: [{ currentLeaderEpoch: 2 }] }] }]);
+  });
+});
+
+describe('a fetcher whose next records are only in remote storage (KIP-405)', () => {
+  /** `finishLookup` reports that the local log of the leader starts at offset 5. */
+  async function movedToTier() {
+    const bench = await following();
+    let finish = (_: LocalStart): void => {};
+    const lookup = new Promise<LocalStart>((resolve) => {
+      finish = resolve;
+    });
+    bench.follower.log.tiered.remote = {
+      ...{ highestOffset: 4, copiedUntil: () => 5, segments: () => [], read: vi.fn(), poll: vi.fn() },
+      startFor: () => lookup,
+    };
+    await bench.answer({ errorCode: ErrorCode.OFFSET_MOVED_TO_TIERED_STORAGE });
+    const finishLookup = (): Promise<void> => {
+      const epochs = [{ epoch: 1, startOffset: 0 }];
+      finish({ offset: 5, logStartOffset: 0, epochs, producerSnapshot: encodeProducerSnapshot([]) });
+      return bench.turn();
+    };
+    return { bench, finishLookup };
+  }
+
+  it('continues at the local log start of the leader', async () => {
+    const { bench, finishLookup } = await movedToTier();
+    await finishLookup();
+    expect(bench.waiting).toMatchObject([{ topics: [{ partitions: [{ fetchOffset: 5, logStartOffset: 0 }] }] }]);
+  });
+
+  it('leaves the log unchanged if the partition was removed from it during the lookup', async () => {
+    const { bench, finishLookup } = await movedToTier();
+    bench.fetcher.remove(bench.follower);
+    await finishLookup();
+    expect([bench.follower.log.logEndOffset, bench.waiting]).toEqual([0, []]);
   });
 });

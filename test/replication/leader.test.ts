@@ -1,9 +1,11 @@
 /** The rules of Apache Kafka's leaders. Tests that have one's name after them hold what that one of `PartitionTest` does. */
-import { describe, expect, it } from 'vitest';
+
+import { describe, expect, it, vi } from 'vitest';
 import { KafkaError } from '../../protocol/errors.ts';
+import { silentLogger } from '../../src/platform/logging/logger.ts';
 import { SyncPromise } from '../../src/platform/sync-promise.ts';
 import type { UncommittedAppend } from '../../src/replication/leader.ts';
-import { values } from '../log/fixture.ts';
+import { batch, values } from '../log/fixture.ts';
 import { MAX_LAG_MS, Replicas } from './replicas.ts';
 
 /** Ten records that only the leader has. */
@@ -252,6 +254,21 @@ describe('a leader', () => {
     expect(replicas.leader.log.highWatermark).toBe(12);
   });
 
+  it('logs an ISR change with the partition, the old ISR and the new ISR', async () => {
+    const debug = vi.fn();
+    const replicas = await withTen(2, { isr: [1], logger: { ...silentLogger, debug } });
+    await replicas.fetch(2, { fetchOffset: 10 });
+    await replicas.decideIsr();
+    expect(debug).toHaveBeenCalledWith({ partition: 'orders-0', before: [1], isr: [1, 2] }, expect.any(String));
+  });
+
+  it('accepts DeleteRecords for offset 0, and rejects offsets outside the committed records', async () => {
+    const { leader } = await withTen(1);
+    expect(leader.deleteRecordsBefore(0)).toBe(0);
+    const outOfRange = expect.objectContaining({ error: 'OFFSET_OUT_OF_RANGE' });
+    for (const offset of [-2, 11]) expect(() => leader.deleteRecordsBefore(offset)).toThrow(outOfRange);
+  });
+
   it('waits for the metadata when the answer is of a later leader epoch', async () => {
     const replicas = await withTen(2);
     await replicas.clock.advance(MAX_LAG_MS + 1);
@@ -360,6 +377,15 @@ describe('a consumer that waits', () => {
     return answers;
   }
 
+  it('for one partition gets new records before their producer is acknowledged', async () => {
+    const replicas = await Replicas.open(1);
+    const responses = wait(replicas, 1);
+    const responsesAtAck = await new Promise((resolve, refused) => {
+      replicas.leader.startAppend(batch(['a']), 'client', { appended: () => resolve(responses.length), refused });
+    });
+    expect(responsesAtAck).toBe(1);
+  });
+
   it('gets earlier records as soon as they are committed', async () => {
     const replicas = await Replicas.open(2);
     await replicas.append('a');
@@ -381,6 +407,27 @@ describe('a consumer that waits', () => {
     const answers = wait(replicas, 1);
     for (const id of [1, 3]) await replicas.fetch(id, { fetchOffset: 1 });
     expect(answers).toMatchObject([[{ highWatermark: 1, errorCode: 0 }]]);
+  });
+});
+
+describe('a fetch', () => {
+  it('reads nothing and does not wait if its client has disconnected', async () => {
+    const replicas = await withTen(1);
+    const disconnected = { answerTurn: () => false };
+    expect(replicas.startFetch(undefined, { fetchOffset: 0 }, { maxWaitMs: 60_000 }, 1, disconnected)).toBeNull();
+  });
+
+  it.each([
+    ['holds the memory of a large response until it is sent', 2000, true],
+    ['releases the memory of a small response immediately', 10, false],
+  ])('%s', async (_, valueBytes, isHeld) => {
+    const replicas = await Replicas.open(1);
+    await replicas.append('v'.repeat(valueBytes));
+    const onSent: (() => void)[] = [];
+    await replicas.startFetch(undefined, { fetchOffset: 0 }, {}, 1, { onAnswerSent: (sent) => onSent.push(sent) });
+    expect(replicas.fetchMemory.heldBytes).toBe(isHeld ? replicas.leader.log.sizeInBytes : 0);
+    for (const sent of onSent) sent();
+    expect(replicas.fetchMemory.heldBytes).toBe(0);
   });
 });
 

@@ -5,8 +5,8 @@ import { BufferPool } from '../../src/collections/buffer-pool.ts';
 import type { LogConfig } from '../../src/log/log-config.ts';
 import type { BrokerRegistration, PartitionRegistration } from '../../src/metadata/image/image.ts';
 import { SimulatedClock } from '../../src/platform/clock.ts';
-import { silentLogger } from '../../src/platform/logging/logger.ts';
-import { Fetch, type FetchOptions, type FetchReads } from '../../src/replication/fetch.ts';
+import { type Logger, silentLogger } from '../../src/platform/logging/logger.ts';
+import { Fetch, type FetchAnswer, type FetchOptions, type FetchReads } from '../../src/replication/fetch.ts';
 import { FetchMemory } from '../../src/replication/fetch-memory.ts';
 import type { AlteredIsr, IsrChange } from '../../src/replication/leader.ts';
 import { ParkedRequests } from '../../src/replication/parked-requests.ts';
@@ -36,6 +36,7 @@ interface ReplicasOptions {
   readonly isr?: readonly number[];
   readonly config?: Partial<LogConfig>;
   readonly leaderEpoch?: number;
+  readonly logger?: Logger;
 }
 
 /** For the replicas on a broker, with Kafka's windows of 11 × 1 s. */
@@ -48,6 +49,24 @@ export function throttle(
   return new ReplicationThrottle({ clock, role, localBrokerId, bytesPerSecond, windowMs: 1000, windows: 11 });
 }
 
+/** Partition 0 with all replicas in sync, led by the first. */
+export function ledBy(replicas: readonly number[], leaderEpoch: number): PartitionRegistration {
+  return {
+    partition: 0,
+    replicas,
+    isr: replicas,
+    removingReplicas: [],
+    addingReplicas: [],
+    leader: replicas[0]!,
+    leaderEpoch,
+    partitionEpoch: 1,
+    directories: [],
+    leaderRecoveryState: 0,
+    elr: [],
+    lastKnownElr: [],
+  };
+}
+
 export class Replicas {
   readonly clock = new SimulatedClock();
   /** As the metadata has them: broker 1 is in broker epoch 101. */
@@ -55,6 +74,8 @@ export class Replicas {
   readonly partitions = new Map<number, Partition>();
   /** Changes of the ISR that the controller has not answered. */
   readonly proposals: Proposal[] = [];
+  /** Shared by the fetches of all brokers. */
+  readonly fetchMemory = new FetchMemory(1024 ** 2);
   /** Fetches that wait, by the broker that they came to. */
   readonly #parked = new Map<number, ParkedRequests>();
   /** As in a fetch session, a fetch that repeats the last one has the same object. */
@@ -66,33 +87,23 @@ export class Replicas {
   }
 
   /** Brokers 1 to `count`, led by 1. */
-  static async open(count: number, { isr, config = {}, leaderEpoch = 1 }: ReplicasOptions = {}): Promise<Replicas> {
+  static async open(
+    count: number,
+    { isr, config = {}, leaderEpoch = 1, logger = silentLogger }: ReplicasOptions = {},
+  ): Promise<Replicas> {
     const ids = Array.from({ length: count }, (_, index) => index + 1);
-    const replicas = new Replicas({
-      partition: 0,
-      replicas: ids,
-      isr: isr ?? ids,
-      removingReplicas: [],
-      addingReplicas: [],
-      leader: 1,
-      leaderEpoch,
-      partitionEpoch: 1,
-      directories: [],
-      leaderRecoveryState: 0,
-      elr: [],
-      lastKnownElr: [],
-    });
-    for (const id of ids) await replicas.#openBroker(id, config);
+    const replicas = new Replicas({ ...ledBy(ids, leaderEpoch), isr: isr ?? ids });
+    for (const id of ids) await replicas.#openBroker(id, config, logger);
     return replicas;
   }
 
-  async #openBroker(id: number, config: Partial<LogConfig>): Promise<void> {
+  async #openBroker(id: number, config: Partial<LogConfig>, logger: Logger): Promise<void> {
     this.broker(id, {});
     const { log } = await openLog(config);
     const ports = {
       localBrokerId: id,
       clock: this.clock,
-      logger: silentLogger,
+      logger,
       brokers: () => this.brokers,
       isrCounts: { shrinks: 0, expands: 0, refused: 0 },
       totalTraffic: new Traffic(),
@@ -173,6 +184,7 @@ export class Replicas {
     wanted: Wanted,
     options: Partial<FetchOptions> = {},
     leaderId = this.registration.leader,
+    response: Partial<FetchAnswer> = {},
   ): FetchReads | PromiseLike<FetchReads> {
     const parked = this.#parked.get(leaderId)!;
     const key = JSON.stringify([id, leaderId, wanted]);
@@ -194,8 +206,9 @@ export class Replicas {
       {
         ...{ answerTurn: () => true, onDisconnect: () => () => {}, onAnswerSent: (sent) => sent() },
         ...{ waitEnded: () => {}, hasRecords: false },
+        ...response,
       },
-      { parked, fetchMemory: new FetchMemory(1024 ** 2), buffers: new BufferPool() },
+      { parked, fetchMemory: this.fetchMemory, buffers: new BufferPool() },
     ).start();
   }
 

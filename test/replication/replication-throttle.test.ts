@@ -23,6 +23,20 @@ it('the rate is the average of the last eleven seconds', async () => {
   expect(limit.bytesPerSecond).toBe(1000);
 });
 
+it('bytes expire with the one-second window in which they were recorded', async () => {
+  const clock = new SimulatedClock();
+  const limit = throttle({ clock }, 'leader', 1, () => 1000);
+  await clock.advance(5000);
+  limit.record(1);
+  await clock.advance(999);
+  limit.record(500);
+  await clock.advance(1);
+  limit.record(20_000);
+  await clock.advance(10_000);
+  // The first window, with 501 bytes, is eleven seconds old.
+  expect(limit.bytesPerSecond).toBe(2000);
+});
+
 it.each([
   [['*'], true],
   [['0:1'], true],
