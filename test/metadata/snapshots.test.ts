@@ -6,7 +6,7 @@ import type { MetadataImage } from '../../src/metadata/image/image.ts';
 import { decodeRecord } from '../../src/metadata/image/records.ts';
 import { NEW_CLUSTER_VERSION } from '../../src/metadata/releases.ts';
 import { defaultSnapshotConfig } from '../../src/metadata/snapshot-generator.ts';
-import { parseCheckpoint } from '../../src/raft/checkpoint.ts';
+import { buildCheckpoint, parseCheckpoint } from '../../src/raft/checkpoint.ts';
 import { openRaftLog } from '../../src/raft/open-raft-log.ts';
 import { requestsTo } from '../support/controller.ts';
 import { TestNode } from './test-node.ts';
@@ -159,4 +159,11 @@ describe('snapshots of the metadata', () => {
     writeFileSync(path, readFileSync(path).subarray(0, -1));
     await expect(test.start({ openLog: openRaftLog })).rejects.toThrow('is not a whole checkpoint');
   });
+});
+
+it('a checkpoint with bytes after its footer is rejected', () => {
+  const whole = buildCheckpoint({ controls: [], records: [], lastContainedLogTimestamp: 0, now: 0 });
+  expect(parseCheckpoint(whole, 'a.checkpoint')).toHaveLength(2);
+  const withTail = Buffer.concat([whole, whole.subarray(0, 20)]);
+  expect(() => parseCheckpoint(withTail, 'a.checkpoint')).toThrow('a.checkpoint is not a whole checkpoint');
 });

@@ -39,10 +39,10 @@ export interface NetworkShape {
   readonly reaches?: (fromId: number, toId: number) => boolean;
 }
 
-const LISTENER = 'CONTROLLER';
+export const LISTENER = 'CONTROLLER';
 const CLUSTER = 'simulated';
 /** A tenth of Kafka's times, and sizes that make several requests of what is one there; every other seed fetches batch by batch. */
-const config: RaftConfig = {
+export const config: RaftConfig = {
   electionTimeoutMs: 100,
   electionBackoffMaxMs: 100,
   fetchTimeoutMs: 200,
@@ -55,7 +55,7 @@ const config: RaftConfig = {
 const CALM_MS = 600;
 const QUICK: NetworkShape = { delayMs: [1, 4] };
 
-function directoryOf(id: number): string {
+export function directoryOf(id: number): string {
   return Buffer.from(`directory-of-${String(id).padStart(3, '0')}`)
     .toString('base64url')
     .slice(0, 22);
@@ -417,11 +417,11 @@ async function call<A extends RaftApi>(raft: KRaftNode, api: A, request: Request
   return apis[api](request);
 }
 
-function endpoints(id: number) {
+export function endpoints(id: number) {
   return [{ name: LISTENER, host: 'node', port: id }];
 }
 
-function voter(id: number): Voters[number] {
+export function voter(id: number): Voters[number] {
   return {
     voterId: id,
     voterDirectoryId: directoryOf(id),
@@ -430,7 +430,7 @@ function voter(id: number): Voters[number] {
   };
 }
 
-function checkpoint(voters: Voters, kraftVersion: number, records: readonly Buffer[]): Buffer {
+export function checkpoint(voters: Voters, kraftVersion: number, records: readonly Buffer[]): Buffer {
   return buildCheckpoint({
     controls: [
       { type: 'kraftVersion', value: { version: 0, kRaftVersion: kraftVersion } },

@@ -1,0 +1,217 @@
+/**
+ * The rules of KIP-595, KIP-630 and KIP-853 for one replica, including those that the simulation cannot see because a
+ * timeout recovers from their violation. The election timeout is 100 to 200 ms, the fetch timeout 200 ms.
+ */
+import { describe, expect, it, vi } from 'vitest';
+import { emptyFetch, keyOf, ScriptedNode, view } from './scripted-node.ts';
+import { checkpoint, endpoints, voter } from './simulation/world.ts';
+
+const SNAPSHOT = { endOffset: 5, epoch: 1 };
+
+const start: ScriptedNode['start'] = (options) => new ScriptedNode().start(options);
+
+describe('at startup, a replica', () => {
+  it('does not read the records that its snapshot covers', async () => {
+    const node = new ScriptedNode();
+    const read = vi.spyOn(node.log, 'read');
+    await node.start({ snapshotId: SNAPSHOT, records: 8 });
+    expect(read.mock.calls.map(([offset]) => offset)).toEqual([5]);
+  });
+
+  it('without voters or bootstrap servers waits for a leader to contact it', async () => {
+    const node = await start({ voters: [] });
+    await node.advance(300);
+    expect([node.raft.state, node.sent]).toEqual(['unattached', []]);
+  });
+
+  it('describes the initial voters with unknown progress before the first election', async () => {
+    const { raft } = await start();
+    const unknown = { logEndOffset: -1, lastFetchTimestamp: -1, lastCaughtUpTimestamp: -1 };
+    expect(raft.describeQuorum()).toMatchObject({
+      error: 'NOT_LEADER_OR_FOLLOWER',
+      highWatermark: -1,
+      voters: [1, 2, 3].map((id) => ({ id, ...unknown })),
+    });
+  });
+});
+
+describe('a replica without a leader', () => {
+  it.each([
+    ['its own epoch', view(3, 1, 'NOT_LEADER_OR_FOLLOWER')],
+    ['a later epoch', view(3, 4, 'FENCED_LEADER_EPOCH')],
+  ])('follows the leader that an error response names for %s', async (_, leader) => {
+    const node = await start({ snapshotId: SNAPSHOT });
+    await node.respond('fetch', emptyFetch(leader));
+    expect([node.raft.state, node.raft.leaderId, node.raft.epoch]).toEqual(['follower', 3, leader.leaderEpoch]);
+  });
+
+  it('moves to a later epoch in which it is named as the leader, but does not lead it', async () => {
+    const node = await start({ snapshotId: SNAPSHOT });
+    await node.respond('fetch', emptyFetch(view(1, 4, 'FENCED_LEADER_EPOCH')));
+    expect([node.raft.state, node.raft.leaderId, node.raft.epoch]).toEqual(['unattached', -1, 4]);
+  });
+
+  it('logs a warning if a controller belongs to another cluster', async () => {
+    const node = await start({ snapshotId: SNAPSHOT });
+    await node.respond('fetch', emptyFetch(view(-1, -1, 'INCONSISTENT_CLUSTER_ID')));
+    expect(node.lines).toContainEqual(expect.stringContaining('it belongs to another cluster'));
+  });
+
+  it('starts an election although a candidate with a shorter log keeps raising the epoch', async () => {
+    const node = await start({ snapshotId: SNAPSHOT });
+    const stale = {
+      clusterId: null,
+      voter: keyOf(1),
+      replica: keyOf(2),
+      lastOffset: 1,
+      lastOffsetEpoch: 1,
+      preVote: false,
+    };
+    for (let replicaEpoch = 2; replicaEpoch < 7; replicaEpoch++) {
+      expect(await node.responseTo(node.raft.vote({ ...stale, replicaEpoch }))).toMatchObject({ voteGranted: false });
+      await node.advance(40);
+    }
+    expect(node.sent.map(({ api }) => api)).toContain('vote');
+  });
+});
+
+describe('a follower', () => {
+  // Kafka's `strictExponentialElectionBackoffMs`, for a maximum backoff of 100 ms.
+  it.each([
+    [[2, 1, 3], 25],
+    [[2, 3, 1], 50],
+    [[2, 3], 100],
+  ])('whose leader resigns with the successors %j starts an election after %i ms', async (successors, backoffMs) => {
+    const node = await start({ voters: [1, 2, 3, 4], snapshotId: SNAPSHOT });
+    await node.follow(4, 2);
+    void node.raft.endQuorumEpoch({ ...view(4, 2), clusterId: null, preferredCandidates: successors.map(keyOf) });
+    await node.advance(backoffMs - 1);
+    expect(node.raft.state).toBe('follower');
+    await node.advance(2);
+    expect(node.raft.state).toBe('prospective');
+  });
+
+  it.each([{ host: 'other' }, { port: 9 }])('sends its changed endpoint %j to the leader', async (change) => {
+    const changed = [{ ...endpoints(1)[0]!, ...change }];
+    const node = await start({ snapshotId: SNAPSHOT, endpoints: changed });
+    await node.follow(2, 2);
+    // The first update is due after one fetch timeout.
+    await node.advance(100);
+    await node.respond('fetch', emptyFetch(view(2, 2)));
+    await node.advance(100);
+    await node.respond('fetch', emptyFetch(view(2, 2)));
+    expect(node.sent).toMatchObject([{ to: 2, api: 'updateVoter', request: { voter: keyOf(1), endpoints: changed } }]);
+  });
+});
+
+describe('a follower that is behind the log start of the leader', () => {
+  const snapshotId = { endOffset: 20, epoch: 2 };
+  const bytes = checkpoint([1, 2, 3].map(voter), 1, []);
+  const chunk = (position: number, end: number) => ({
+    ...view(2, 2),
+    snapshotId,
+    size: bytes.length,
+    position,
+    bytes: bytes.subarray(position, end),
+  });
+
+  /** It has the first 100 bytes of the snapshot. */
+  async function downloading() {
+    const node = await start({ snapshotId: SNAPSHOT });
+    const create = vi.spyOn(node.snapshots, 'create');
+    await node.follow(2, 2);
+    await node.respond('fetch', emptyFetch(view(2, 2), { snapshotId }));
+    await node.respond('fetchSnapshot', chunk(0, 100));
+    return { node, abandon: vi.spyOn(await create.mock.results[0]!.value, 'abandon') };
+  }
+
+  it('downloads the snapshot in chunks, and fetches from its end', async () => {
+    const { node } = await downloading();
+    expect(node.sent).toMatchObject([{ api: 'fetchSnapshot', request: { snapshotId, position: 100 } }]);
+    await node.respond('fetchSnapshot', chunk(100, bytes.length));
+    expect(node.disk.snapshots.at(-1)).toEqual({ id: snapshotId, bytes });
+    expect(node.sent).toMatchObject([{ api: 'fetch', request: { fetchOffset: 20, lastFetchedEpoch: 2 } }]);
+  });
+
+  it.each(['SNAPSHOT_NOT_FOUND', 'POSITION_OUT_OF_RANGE'] as const)(
+    'discards the partial snapshot after %s, and fetches again',
+    async (error) => {
+      const { node, abandon } = await downloading();
+      await node.respond('fetchSnapshot', { ...chunk(100, 100), error });
+      expect(abandon).toHaveBeenCalledOnce();
+      expect(node.sent).toMatchObject([{ api: 'fetch', request: { fetchOffset: 5 } }]);
+    },
+  );
+
+  it('discards the partial snapshot when the leader changes', async () => {
+    const { node, abandon } = await downloading();
+    await node.follow(3, 3);
+    expect(abandon).toHaveBeenCalledOnce();
+  });
+});
+
+describe('a leader', () => {
+  async function leading(): Promise<ScriptedNode> {
+    const node = await start({ snapshotId: SNAPSHOT });
+    await node.lead();
+    return node;
+  }
+
+  it('responds to a fetch immediately if it has records, and holds it otherwise', async () => {
+    const node = await leading();
+    const behind = await node.fetch(3, { fetchOffset: 5, lastFetchedEpoch: 1, maxWaitMs: 50 });
+    expect(behind?.records).toHaveLength(1);
+    expect(await node.fetch(2, { maxWaitMs: 50 })).toBeUndefined();
+  });
+
+  it('names the epoch of its snapshot to a replica that diverges at the log start', async () => {
+    const node = await start({ snapshotId: SNAPSHOT });
+    await node.follow(2, 3);
+    await node.lead();
+    const response = await node.fetch(3, { fetchOffset: 7, lastFetchedEpoch: 2 });
+    expect(response?.divergingEpoch).toEqual(SNAPSHOT);
+  });
+
+  it('resigns when no majority has fetched for 1.5 fetch timeouts', async () => {
+    const node = await leading();
+    // The last fetch was 10 ms ago.
+    await node.advance(280);
+    expect(node.raft.state).toBe('leader');
+    await node.advance(20);
+    expect(node.raft.state).toBe('resigned');
+  });
+
+  it('commits nothing when a flush completes after it has lost the leadership', async () => {
+    const node = await leading();
+    const { highWatermark } = node.raft;
+    vi.spyOn(node.log, 'flush').mockImplementationOnce(
+      () => new Promise((resolve) => node.scheduler.after(20, resolve)),
+    );
+    const lost = expect(node.raft.append([Buffer.from('record')]).committed).rejects.toThrow();
+    await node.advance(1);
+    await node.follow(2, 3);
+    await node.advance(20);
+    await lost;
+    expect([node.raft.state, node.raft.highWatermark]).toEqual(['follower', highWatermark]);
+  });
+
+  it('rejects a voter change while another one is in progress', async () => {
+    const node = await leading();
+    const add = (id: number) =>
+      node.raft.addVoter({
+        clusterId: null,
+        voter: keyOf(id),
+        endpoints: endpoints(id),
+        ackWhenCommitted: true,
+        timeoutMs: 100,
+      });
+    void add(4);
+    await node.next('apiVersions');
+    const busy = {
+      error: 'REQUEST_TIMED_OUT',
+      message: 'Request timed out waiting for leader to handle previous voter change request',
+    };
+    expect(await node.responseTo(add(5))).toEqual(busy);
+    expect(await node.responseTo(node.raft.removeVoter({ clusterId: null, voter: keyOf(3) }))).toEqual(busy);
+  });
+});
