@@ -15,6 +15,7 @@ import { silentLogger } from '../../src/platform/logging/logger.ts';
 import { readUrl } from '../../src/platform/network/web.ts';
 import { systemRandom } from '../../src/platform/random.ts';
 import { tokenCheck } from '../../src/security/sasl/oauth/tokens.ts';
+import { TokenLogins } from '../../src/security/sasl/token-logins.ts';
 import { startHttp } from '../http/support.ts';
 import * as api from '../support/apis.ts';
 import { authority } from '../support/certificates.ts';
@@ -152,6 +153,17 @@ describe('a listener', () => {
   });
 });
 
+it.each([
+  ['signed with an unknown key', 'its key is not one of the identity provider'],
+  ['that is no JWT', 'it is malformed, or its algorithm is not allowed'],
+  ['with a symmetric algorithm', 'it is malformed, or its algorithm is not allowed'],
+])('a token %s is rejected with the reason', async (what, reason) => {
+  const { settings, key } = await withProvider();
+  const { oauth } = load(settings).config.listeners[0]!.sasl!.mechanisms[0]!;
+  const check = tokenCheck(oauth!, new SimulatedClock(Date.now()), silentLogger);
+  await expect(check(invalidTokens(key)[what]!)).rejects.toThrow(reason);
+});
+
 it("the provider's keys are read again for a new key and after some time, and stay while it is down", async () => {
   const { settings, provider, key } = await withProvider();
   const clock = new SimulatedClock(Date.now());
@@ -232,6 +244,17 @@ it('HTTP takes the same tokens', async () => {
     const { status, headers } = await get(`bearer ${token}`);
     expect([status, headers.get('www-authenticate')], what).toEqual([401, 'Bearer realm="Samsa"']);
   }
+});
+
+it('an HTTP login with a cached token ends when the token expires', async () => {
+  const clock = new SimulatedClock(0);
+  const principal = { type: 'User', name: 'alice', tokenAuthenticated: false };
+  const logins = new TokenLogins(async () => ({ principal, expiresAtMs: 1000 }), clock);
+  const login = await logins.verify('token');
+  await clock.advance(999);
+  expect([login.holds(), logins.known('token')]).toEqual([true, login]);
+  await clock.advance(1);
+  expect([login.holds(), logins.known('token')]).toEqual([false, undefined]);
 });
 
 describe('our client', () => {

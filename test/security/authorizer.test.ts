@@ -120,6 +120,18 @@ describe('an authorizer', () => {
     ).toBe(true);
   });
 
+  it('ignores ACLs of other principals and hosts when it checks for any resource of a type', () => {
+    const somewhere = (acls: Partial<Acl>[]) => authorizer(acls).isAllowedSomewhere(alice, READ, TOPIC);
+    expect(somewhere([{ principal: 'User:bob' }])).toBe(false);
+    expect(somewhere([{ host: '10.0.0.2' }])).toBe(false);
+    expect(somewhere([{}, { principal: 'User:bob', permissionType: DENY }])).toBe(true);
+  });
+
+  it('does not treat a literal denial as a prefix when it checks for any resource of a type', () => {
+    const acls = [{ resourceName: 'orders-eu' }, { resourceName: 'orders', permissionType: DENY }];
+    expect(authorizer(acls).isAllowedSomewhere(alice, READ, TOPIC)).toBe(true);
+  });
+
   it('gives the same results as a search of all entries', () => {
     const name = fc.stringMatching(/^[ab]{1,4}$/);
     const entry = fc.record({

@@ -97,6 +97,11 @@ describe('a producer', () => {
     expect(bytes / 600).toBeLessThan(110_000);
   });
 
+  it('is throttled for at most the largest throttle_time_ms, an INT32', () => {
+    const { produce } = withQuotas([{ user: 'alice' }, { producer_byte_rate: 1 }]);
+    expect(produce(100_000_000)).toBe(2_147_483_647);
+  });
+
   it('is paused, counted, and named in the log once', () => {
     const { produce, quotas, pauses, lines } = withQuotas([{ user: 'alice' }, { producer_byte_rate: 100 }]);
     for (const bytes of [1000, 100, 200]) produce(bytes);

@@ -9,19 +9,32 @@ import { MetadataCredentials } from '../../../src/security/sasl/scram-credential
 
 const GUESSES = 30;
 
-test('a wrong password takes the same time for unknown users, also with many simultaneous logins', async () => {
+/** The only user is carol, with the password `right`. */
+function withCarol(): PasswordLogins {
   const mechanism = scramMechanism('SCRAM-SHA-256');
   const [salt, iterations] = [Buffer.from('salt'), 4096];
   const keys = serverKeysOf(mechanism, saltPassword(mechanism, 'right', salt, iterations));
   const carol = { user: 'carol', mechanism: mechanism.type, salt, iterations, ...keys };
   const image = { ...emptyImage('cluster'), scramCredentials: new Map([[scramKey(mechanism.type, 'carol'), carol]]) };
   const random = seededRandom(1);
-  const logins = new PasswordLogins({
+  return new PasswordLogins({
     mechanisms: [{ name: mechanism.name, users: new Map(), maxReauthMs: 0 }],
     credentials: new MetadataCredentials({ image: () => image, tokenSecret: null, random }),
     clock: new SystemClock(),
     random,
   });
+}
+
+test('a verified password is recognized without salting it again, and no other password is', async () => {
+  const logins = withCarol();
+  expect(logins.known(btoa('carol:right'))).toBeUndefined();
+  await logins.verify(btoa('carol:right'));
+  expect(logins.known(btoa('carol:right'))?.principal.name).toBe('carol');
+  expect(logins.known(btoa('carol:wrong'))).toBeUndefined();
+});
+
+test('a wrong password takes the same time for unknown users, also with many simultaneous logins', async () => {
+  const logins = withCarol();
   /** By turns, so that what else the machine does disturbs both. */
   const fastestMs = { nobody: Number.POSITIVE_INFINITY, carol: Number.POSITIVE_INFINITY };
   for (let guess = 0; guess < GUESSES; guess++) {

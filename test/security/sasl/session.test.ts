@@ -108,6 +108,34 @@ describe('a connection that authenticates', () => {
     expect(forEver.session.beginReauthentication()).toBe(false);
   });
 
+  test.each([
+    [0, false],
+    [1, true],
+  ])('with SaslAuthenticate version %i supports re-authentication (KIP-368): %s', (version, knowsReauthentication) => {
+    const { session, known, authenticate } = begin(5000);
+    session.handshake('A', 1);
+    authenticate('user alice', version);
+    expect(known).toMatchObject([{ knowsReauthentication }]);
+  });
+
+  test('fails if it re-authenticates with another mechanism', () => {
+    const { session, login } = begin(5000);
+    login();
+    session.beginReauthentication();
+    expect(session.handshake('B', 1)).toMatchObject({ errorCode: ErrorCode.NONE });
+    expect(session.judge('SaslAuthenticate')).toBe('fail');
+    expect(session.failure).toBe('another SASL mechanism than A was requested for re-authentication');
+  });
+
+  test('fails on an unexpected request, and accepts no credentials afterwards', () => {
+    const { session, known, authenticate } = begin();
+    session.handshake('A', 1);
+    expect(session.judge('other')).toBe('refuse');
+    expect(session.failure).toBe('unexpected request during SASL authentication');
+    expect(session.judge('SaslAuthenticate')).toBe('close');
+    expect([authenticate('user alice'), known]).toEqual([null, []]);
+  });
+
   test('may come with a token the second time, for the same user', () => {
     const { session, known, login, authenticate } = begin(5000);
     login();
