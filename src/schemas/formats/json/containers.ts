@@ -1,7 +1,7 @@
 /** The compatibility of objects and arrays. What a schema says about unlisted properties or items is its content model. */
-import { compileRe2 } from '../../../config/re2.ts';
 import type { Budget, Comparison, Incompatibility, Steps } from '../format.ts';
 import { isStrings, type JsonTree } from '../json-tree.ts';
+import { patternOf } from './patterns.ts';
 import type { Shape } from './shapes.ts';
 
 type Pairs = Comparison<Shape>;
@@ -81,21 +81,10 @@ function itemsOf(array: Shape) {
 function* restOfObject(object: Shape, name: string, budget: Budget): Steps<Shape> {
   for (const [pattern, schema] of object.members('patternProperties')) {
     if (budget.spend(PATTERN_STEPS + name.length)) yield;
-    if (patternOf(pattern)?.test(name) === true) return object.inner(schema);
+    if (patternOf(pattern)?.(name, budget) === true) return object.inner(schema);
   }
   const additional = object.inner(object.json.get('additionalProperties'));
   return additional.kind === 'any' ? object.inner(object.json.get('unevaluatedProperties')) : additional;
-}
-
-/** Matches in linear time. Undefined for patterns that RE2 does not have, such as lookaheads. */
-export function patternOf(source: string): { test(text: string): boolean } | undefined {
-  try {
-    const pattern = compileRe2(source);
-    return { test: (text) => pattern.matcher(text).find() };
-  } catch (failure) {
-    if (failure instanceof SyntaxError) return undefined;
-    throw failure;
-  }
 }
 
 /** Only the reader lists something, which the writer's `rest` may have written. */

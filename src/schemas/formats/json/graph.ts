@@ -1,7 +1,8 @@
 /** The subschemas of a JSON Schema and of its references, checked, and with the target of each `$ref`. Nothing is downloaded. */
 import { invalidSchema } from '../../errors.ts';
 import { type Budget, MAX_DEPTH, type Steps } from '../format.ts';
-import { isStrings, type JsonMap, JsonNumber, type JsonTree } from '../json-tree.ts';
+import { isStrings, type JsonMap, JsonNumber, type JsonTree, parseJson } from '../json-tree.ts';
+import { metaSchema } from './meta-schemas.ts';
 
 export type Subschema = JsonMap | boolean;
 
@@ -102,6 +103,8 @@ export class SchemaGraph {
     if (this.#budget.spend(8)) yield;
     const [name = '', fragment = ''] = ref.split('#');
     const url = name === '' ? base : (urlOf(name, base) ?? name);
+    const standard = this.#named.has(url) || this.#named.has(name) ? undefined : metaSchema(url);
+    if (standard !== undefined) yield* this.add(url, yield* parseJson(standard, this.#budget));
     let found = this.#named.get(url) ?? this.#named.get(name);
     const own = (found instanceof Map ? this.#bases.get(found) : undefined) ?? url;
     if (fragment.startsWith('/')) {

@@ -7,8 +7,8 @@ import { invalidValue, messageOf } from '../../errors.ts';
 import { sortedJson } from '../../store/records.ts';
 import { Budget } from '../format.ts';
 import { type JsonMap, JsonNumber, type JsonTree } from '../json-tree.ts';
-import { patternOf } from './containers.ts';
 import { APPLICATORS, BY_NAME, type SchemaGraph, type Subschema } from './graph.ts';
+import { patternOf } from './patterns.ts';
 
 /** Ajv compiles a schema without a pause. */
 const MAX_KEYWORDS = 1000;
@@ -25,8 +25,9 @@ export function compileValidator(graph: SchemaGraph, root: Subschema): (value: u
     size.spend(PATTERN_KEYWORDS);
     const pattern = patternOf(source);
     const test = (text: string): boolean => {
-      steps.spend((text.length * source.length) / 64);
-      return pattern?.test(text) ?? true;
+      // No verdict is safe: under `not` or in `patternProperties`, a match makes a schema stricter.
+      if (pattern === undefined) throw invalidValue(`the pattern ${source} is invalid, or has a backreference`);
+      return pattern(text, steps);
     };
     // Ajv tells patterns apart by this text.
     return { test, toString: () => source };
