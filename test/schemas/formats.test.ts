@@ -114,7 +114,8 @@ describe.each([
       'message M {',
       'message M { N a = 1; } message O { message N {} }',
       'message M { bool a = 1; bool b = 1; }',
-      'import "a.proto";',
+      'import "a.proto"; message M { A a = 1; }',
+      'message M { bool a = 1 [(b) = { c: }]; }',
     ],
   },
 ])('$name', ({ parse, changes, invalid }) => {

@@ -3,8 +3,8 @@
  * names of Confluent's registry.
  */
 import { type Budget, Comparison, type Incompatibility, type Steps } from '../format.ts';
-import type { FieldDescriptor, FileDescriptor } from './descriptor.ts';
-import { type Declaration, scopeOf } from './link.ts';
+import { type FieldDescriptor, type FileDescriptor, isMapEntry, scopeOf } from './descriptor.ts';
+import type { Declaration } from './link.ts';
 
 type Messages = Comparison<Declaration>;
 
@@ -130,7 +130,7 @@ function membersOf(owner: Declaration): Map<number, Member> {
 
 function kindOf(type: Declaration | undefined): 'scalar' | 'map' | 'message' {
   if (type?.message === undefined) return 'scalar';
-  return type.message.options?.mapEntry === true ? 'map' : 'message';
+  return isMapEntry(type.message) ? 'map' : 'message';
 }
 
 /** Without the package. */

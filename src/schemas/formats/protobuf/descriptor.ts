@@ -3,13 +3,13 @@
  * conversion loses files, their order of types, and imports.
  */
 import protobuf from 'protobufjs';
-
-/** Standard options in camel case, custom ones by their names in parentheses. */
-export type Options = Readonly<Record<string, unknown>>;
+import { escaped, integerOf, type Option, type OptionValue } from './tokens.ts';
 
 interface Declared {
   name?: string;
-  options?: Options | undefined;
+  options?: Option[] | undefined;
+  /** The same, as in a descriptor. */
+  optionBytes?: Uint8Array;
 }
 
 export interface FieldDescriptor extends Declared {
@@ -55,8 +55,8 @@ export interface ServiceDescriptor extends Declared {
   method?: (Declared & {
     inputType?: string;
     outputType?: string;
-    clientStreaming?: boolean;
-    serverStreaming?: boolean;
+    clientStreaming?: boolean | undefined;
+    serverStreaming?: boolean | undefined;
   })[];
 }
 
@@ -67,6 +67,7 @@ export interface FileDescriptor extends Declared {
   edition?: string | undefined;
   dependency?: string[];
   publicDependency?: number[];
+  weakDependency?: number[];
   messageType?: MessageDescriptor[];
   enumType?: EnumDescriptor[];
   service?: ServiceDescriptor[];
@@ -75,70 +76,114 @@ export interface FileDescriptor extends Declared {
 
 type Declarations = Required<Pick<FileDescriptor, 'messageType' | 'enumType' | 'service' | 'extension'>>;
 
-/** The syntax of a field has these as options. */
-const NOT_OPTIONS = ['default', 'json_name', 'proto3_optional'];
-const FEATURES = 'features.';
+/** The options of a file's declarations. In the text for protobufjs, `(_0)` stands for the first of them, and so on. */
+export type OptionTable = readonly Option[][];
 
-export function describe(objects: readonly protobuf.ReflectionObject[]): Declarations {
+export function describe(objects: readonly protobuf.ReflectionObject[], table: OptionTable = []): Declarations {
   return {
-    messageType: objects.filter((each) => each instanceof protobuf.Type).map(describeMessage),
-    enumType: objects.filter((each) => each instanceof protobuf.Enum).map(describeEnum),
-    service: objects.filter((each) => each instanceof protobuf.Service).map(describeService),
-    extension: objects.filter((each) => each instanceof protobuf.Field).map((each) => describeField(each)),
+    messageType: objects.filter((each) => each instanceof protobuf.Type).map((each) => describeMessage(each, table)),
+    enumType: objects.filter((each) => each instanceof protobuf.Enum).map((each) => describeEnum(each, table)),
+    service: objects.filter((each) => each instanceof protobuf.Service).map((each) => describeService(each, table)),
+    extension: objects.filter((each) => each instanceof protobuf.Field).map((each) => describeField(each, table)),
   };
 }
 
-export function optionsOf(given: Options | null | undefined): Options | undefined {
-  const entries = Object.entries(given ?? {}).filter(([name]) => !NOT_OPTIONS.includes(name));
-  if (entries.length === 0) return undefined;
-  const options = new Map<string, unknown>();
-  const features = new Map<string, unknown>();
-  for (const [name, value] of entries) {
-    if (name.startsWith(FEATURES)) features.set(camelCase(name.slice(FEATURES.length)), value);
-    else if (name !== 'features') options.set(name.startsWith('(') ? name : camelCase(name), value);
-    // protobufjs copies those of the file to its types.
-    else for (const [inner, each] of Object.entries(value ?? {})) features.set(camelCase(inner), each);
+function optionsOf(placeholders: object | null | undefined, table: OptionTable): Option[] | undefined {
+  const options = Object.keys(placeholders ?? {}).flatMap(
+    (name) => table[Number(/^\(_(\d+)\)$/.exec(name)?.[1])] ?? [],
+  );
+  return options.length === 0 ? undefined : options;
+}
+
+export function isMapEntry(message: MessageDescriptor | undefined): boolean {
+  return message?.options?.some(({ name, value }) => name === 'map_entry' && value === 'true') === true;
+}
+
+/** The name of a field's scalar type in a `.proto` file. An enum has the encoding of `int32`. */
+export function scalarOf({ type = '' }: FieldDescriptor): string {
+  return type === 'TYPE_ENUM' ? 'int32' : type.slice('TYPE_'.length).toLowerCase();
+}
+
+/** What the full names of a file's types begin with. */
+export function scopeOf(file: FileDescriptor): string {
+  return file.package === undefined ? '' : `.${file.package}`;
+}
+
+interface OptionOwner {
+  readonly owner: Declared;
+  /** The full name of the message that declares its options. */
+  readonly type: string;
+  /** Where the names of custom options are searched first. */
+  readonly scope: string;
+}
+
+/** All parts of a file that may have options. */
+export function* optionOwners(file: FileDescriptor): Generator<OptionOwner> {
+  const of = (kind: string, owners: readonly Declared[] | undefined, scope: string): OptionOwner[] =>
+    (owners ?? []).map((owner) => ({ owner, type: `.google.protobuf.${kind}Options`, scope }));
+  const outermost = scopeOf(file);
+  yield* of('File', [file], outermost);
+  yield* of('Service', file.service, outermost);
+  for (const { method } of file.service ?? []) yield* of('Method', method, outermost);
+  for (const [scope, { field, extension, oneofDecl, enumType, nestedType }] of scopesIn(file)) {
+    yield* of('Message', nestedType, scope);
+    yield* of('Field', [...(field ?? []), ...(extension ?? [])], scope);
+    yield* of('Oneof', oneofDecl, scope);
+    yield* of('Enum', enumType, scope);
+    for (const { value } of enumType ?? []) yield* of('EnumValue', value, scope);
   }
-  if (features.size > 0) options.set('features', Object.fromEntries(features));
-  return Object.fromEntries(options);
+}
+
+/** The file itself and all its messages, with their full names. */
+export function* scopesIn(file: FileDescriptor): Generator<[string, MessageDescriptor]> {
+  const scopes: [string, MessageDescriptor][] = [[scopeOf(file), { ...file, nestedType: file.messageType ?? [] }]];
+  for (const [scope, message] of scopes) {
+    yield [scope, message];
+    for (const each of message.nestedType ?? []) scopes.push([`${scope}.${each.name}`, each]);
+  }
 }
 
 export function camelCase(name: string): string {
   return name.replace(/_+(.?)/g, (_all, letter: string) => letter.toUpperCase());
 }
 
-function describeMessage(type: protobuf.Type): MessageDescriptor {
-  const { messageType, enumType, extension } = describe(type.nestedArray);
+function describeMessage(type: protobuf.Type, table: OptionTable): MessageDescriptor {
+  const { messageType, enumType, extension } = describe(type.nestedArray, table);
   // Protobuf has a oneof for each optional field of proto3, after all others.
   const isOwn = (oneof: protobuf.OneOf): boolean => oneof.fieldsArray[0]?.options?.proto3_optional !== true;
-  const oneofs = [...type.oneofsArray.filter(isOwn), ...type.oneofsArray.filter((each) => !isOwn(each))];
+  // protobufjs also makes one for an optional extension.
+  const all = type.oneofsArray.filter((each) => each.fieldsArray[0]?.extend === undefined);
+  const oneofs = [...all.filter(isOwn), ...all.filter((each) => !isOwn(each))];
   const indexes = new Map(oneofs.flatMap(({ oneof }, index) => oneof.map((name) => [name, index] as const)));
   const entries: MessageDescriptor[] = [];
   const field = type.fieldsArray.map((each): FieldDescriptor => {
-    const described = describeField(each, indexes.get(each.name));
+    const described = describeField(each, table, indexes.get(each.name));
     if (!(each instanceof protobuf.MapField)) return described;
     const name = `${camelCase(`_${each.name}`)}Entry`;
     const key = { name: 'key', number: 1, label: 'LABEL_OPTIONAL', ...typeOf(each.keyType) };
     const value = { name: 'value', number: 2, label: 'LABEL_OPTIONAL', ...typeOf(each.type) };
-    entries.push({ name, field: [key, value], options: { mapEntry: true } });
+    entries.push({ name, field: [key, value], options: [{ name: 'map_entry', value: 'true' }] });
     return { ...described, label: 'LABEL_REPEATED', ...typeOf(name) };
   });
   return {
     name: type.name,
     field,
-    oneofDecl: oneofs.map(({ name, options }) => ({ name, options: optionsOf(options) })),
+    oneofDecl: oneofs.map(({ name, options }) => ({ name, options: optionsOf(options, table) })),
     nestedType: [...messageType, ...entries],
     enumType,
     extension,
     extensionRange: rangesOf(type.extensions, 1),
     ...reservedOf(type.reserved, 1),
-    options: optionsOf(type.options),
+    options: optionsOf(type.options, table),
   };
 }
 
-function describeField(field: protobuf.FieldBase, oneofIndex?: number): FieldDescriptor {
-  const { name, id, options, extend } = field;
-  const { default: fallback, json_name: jsonName, proto3_optional: proto3Optional } = options ?? {};
+function describeField(field: protobuf.FieldBase, table: OptionTable, oneofIndex?: number): FieldDescriptor {
+  const { name, id, extend } = field;
+  const all = optionsOf(field.options, table);
+  // The syntax of a field has these two as options.
+  const [fallback, json] = ['default', 'json_name'].map((key) => all?.findLast((each) => each.name === key)?.value);
+  const jsonName = json?.toString();
   const rule = 'rule' in field && typeof field.rule === 'string' ? field.rule : 'optional';
   const group = field.parent?.get(field.type);
   return {
@@ -148,12 +193,18 @@ function describeField(field: protobuf.FieldBase, oneofIndex?: number): FieldDes
     ...typeOf(field.type),
     ...(group instanceof protobuf.Type && 'group' in group && group.group === true && { type: 'TYPE_GROUP' }),
     extendee: extend,
-    defaultValue: fallback === undefined ? undefined : String(fallback).replace(/^(-?)Infinity$/, '$1inf'),
+    defaultValue: fallback === undefined ? undefined : defaultOf(fallback, field.type),
     jsonName: jsonName === camelCase(name) ? undefined : jsonName,
     oneofIndex,
-    proto3Optional,
-    options: optionsOf(options),
+    proto3Optional: field.options?.proto3_optional,
+    options: all?.filter((each) => each.name !== 'default' && each.name !== 'json_name'),
   };
+}
+
+/** As in a descriptor: bytes with escapes, text without, and integers in decimal. */
+function defaultOf(value: OptionValue, type: string): string {
+  if (Buffer.isBuffer(value)) return type === 'bytes' ? escaped(value, false) : value.toString();
+  return String(integerOf(String(value)) ?? value);
 }
 
 function typeOf(name: string): Pick<FieldDescriptor, 'type' | 'typeName'> {
@@ -161,25 +212,28 @@ function typeOf(name: string): Pick<FieldDescriptor, 'type' | 'typeName'> {
   return isScalar ? { type: `TYPE_${name.toUpperCase()}`, typeName: undefined } : { type: undefined, typeName: name };
 }
 
-function describeEnum({ name, values, valuesOptions, reserved, options }: protobuf.Enum): EnumDescriptor {
+function describeEnum(
+  { name, values, valuesOptions, reserved, options }: protobuf.Enum,
+  table: OptionTable,
+): EnumDescriptor {
   const value = Object.entries(values).map(([symbol, number]) => ({
     name: symbol,
     number,
-    options: optionsOf(valuesOptions?.[symbol]),
+    options: optionsOf(valuesOptions?.[symbol], table),
   }));
-  return { name, value, ...reservedOf(reserved, 0), options: optionsOf(options) };
+  return { name, value, ...reservedOf(reserved, 0), options: optionsOf(options, table) };
 }
 
-function describeService({ name, methodsArray, options }: protobuf.Service): ServiceDescriptor {
+function describeService({ name, methodsArray, options }: protobuf.Service, table: OptionTable): ServiceDescriptor {
   const method = methodsArray.map((each) => ({
     name: each.name,
     inputType: each.requestType,
     outputType: each.responseType,
-    clientStreaming: each.requestStream === true,
-    serverStreaming: each.responseStream === true,
-    options: optionsOf(each.options),
+    clientStreaming: each.requestStream || undefined,
+    serverStreaming: each.responseStream || undefined,
+    options: optionsOf(each.options, table),
   }));
-  return { name, method, options: optionsOf(options) };
+  return { name, method, options: optionsOf(options, table) };
 }
 
 type Reserved = readonly (readonly number[] | string)[] | undefined;

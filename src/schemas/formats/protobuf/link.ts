@@ -2,7 +2,17 @@
 import protobuf from 'protobufjs';
 import { invalidSchema } from '../../errors.ts';
 import type { Budget, Source, Steps } from '../format.ts';
-import { describe, type FieldDescriptor, type FileDescriptor, type MessageDescriptor } from './descriptor.ts';
+import {
+  describe,
+  type EnumDescriptor,
+  type FieldDescriptor,
+  type FileDescriptor,
+  isMapEntry,
+  type MessageDescriptor,
+  scalarOf,
+  scopeOf,
+  scopesIn,
+} from './descriptor.ts';
 import { type ProtoFile, parseFile } from './parse.ts';
 import { standardImport } from './standard-imports.ts';
 
@@ -13,6 +23,7 @@ export interface Declaration {
   readonly file: FileDescriptor;
   /** Undefined for an enum. */
   readonly message: MessageDescriptor | undefined;
+  readonly enum: EnumDescriptor | undefined;
   /** All declarations of the same schema, by full name. */
   readonly all: ReadonlyMap<string, Declaration>;
 }
@@ -26,6 +37,10 @@ const MAX_FIELD_NUMBER = 2 ** 29 - 1;
 
 export class Linker {
   readonly declarations = new Map<string, Declaration>();
+  /** By the full name of the message that they extend, and by their own. */
+  readonly extensions = new Map<string, Map<string, FieldDescriptor>>();
+  /** Imports that are not among the references. As in Confluent's registry, that matters only if a type is missing. */
+  readonly missing = new Set<string>();
   /** Has the types of all files, for encoding and decoding. */
   readonly root = new protobuf.Root();
   readonly #references: ReadonlyMap<string, string>;
@@ -46,22 +61,32 @@ export class Linker {
     for (const file of this.#files) yield* this.#declare(file);
     for (const { fullName, message } of this.declarations.values()) {
       const type = message && this.#objectOf(fullName);
-      for (const field of [...(message?.field ?? []), ...(message?.extension ?? [])]) {
+      for (const field of message?.field ?? []) {
         if (this.#budget.spend(4)) yield;
         this.#resolveField(field, fullName);
         // The entry of a map has no object. Its type is on the field of the map.
         const entry = this.declarations.get(field.typeName ?? '')?.message;
-        const object =
-          type instanceof protobuf.Type && field.extendee === undefined ? type.fields[field.name!] : undefined;
+        const object = type instanceof protobuf.Type ? fieldObject(type, field.name!, entry) : undefined;
         const named = object instanceof protobuf.MapField ? entry?.field?.[1]?.typeName : field.typeName;
         if (object !== undefined && named !== undefined) object.type = this.#find(named, fullName).fullName;
       }
     }
+    for (const { descriptor } of this.#files) yield* this.#declareExtensions(descriptor);
     const scope = scopeOf(own.descriptor);
-    for (const field of own.descriptor.extension ?? []) this.#resolveField(field, scope);
     for (const method of (own.descriptor.service ?? []).flatMap((each) => each.method ?? [])) {
       method.inputType = this.#find(method.inputType!, scope).fullName;
       method.outputType = this.#find(method.outputType!, scope).fullName;
+    }
+  }
+
+  *#declareExtensions(file: FileDescriptor): Steps<void> {
+    for (const [scope, { extension = [] }] of scopesIn(file)) {
+      for (const field of extension) {
+        if (this.#budget.spend(4)) yield;
+        this.#resolveField(field, scope);
+        const ofType = this.extensions.get(field.extendee!) ?? new Map<string, FieldDescriptor>();
+        this.extensions.set(field.extendee!, ofType.set(`${scope}.${field.name}`, field));
+      }
     }
   }
 
@@ -76,8 +101,8 @@ export class Linker {
     if (this.#imported.has(path)) return;
     this.#imported.add(path);
     const found = standardImport(path) ?? this.#references.get(path);
-    if (found === undefined) throw invalidSchema(`it imports ${path}, which is not among its references`);
-    if (typeof found === 'string') this.#files.push(yield* parseFile(found, this.#budget));
+    if (found === undefined) this.missing.add(path);
+    else if (typeof found === 'string') this.#files.push(yield* parseFile(found, this.#budget));
     else {
       // Some of these files repeat the types of others.
       const types = found.filter(({ name }) => !this.#imported.has(`.${name}`));
@@ -97,14 +122,12 @@ export class Linker {
 
   *#declare({ descriptor: file, types }: ProtoFile): Steps<void> {
     const all = this.declarations;
-    const scopes: [string, MessageDescriptor][] = [[scopeOf(file), { ...file, nestedType: file.messageType ?? [] }]];
-    for (const [scope, { nestedType = [], enumType = [] }] of scopes) {
+    for (const [scope, { nestedType = [], enumType = [] }] of scopesIn(file)) {
       for (const [at, { name }] of [...nestedType, ...enumType].entries()) {
         if (this.#budget.spend(4)) yield;
         const [fullName, message] = [`${scope}.${name}`, nestedType[at]];
         if (all.has(fullName)) throw invalidSchema(`${fullName.slice(1)} is declared twice`);
-        all.set(fullName, { fullName, file, message, all });
-        if (message !== undefined) scopes.push([fullName, message]);
+        all.set(fullName, { fullName, file, message, enum: enumType[at - nestedType.length], all });
       }
     }
     const space = file.package === undefined ? this.root : this.root.define(file.package);
@@ -130,12 +153,20 @@ export class Linker {
       this.#budget.spend(1 + outer.length / 64);
       const found = this.declarations.get(name.startsWith('.') ? name : `${outer}.${name}`);
       if (found !== undefined) return found;
-      if (outer === '') throw invalidSchema(`the type ${name} is not declared or imported`);
+      if (outer !== '') continue;
+      const hint = this.missing.size === 0 ? '' : `; the references lack ${[...this.missing].slice(0, 5).join(', ')}`;
+      throw invalidSchema(`the type ${name} is not declared or imported${hint}`);
     }
   }
 }
 
-/** What the full names of a file's types begin with. */
-export function scopeOf(file: FileDescriptor): string {
-  return file.package === undefined ? '' : `.${file.package}`;
+/** protobufjs takes a map whose entry is spelled out for a list of messages, so such a field is replaced. */
+function fieldObject(type: protobuf.Type, name: string, entry: MessageDescriptor | undefined) {
+  const object = type.fields[name];
+  const [key, value] = isMapEntry(entry) ? (entry?.field ?? []) : [];
+  const isEntry = key?.number === 1 && value?.number === 2 && Object.hasOwn(protobuf.types.mapKey, scalarOf(key));
+  if (object?.repeated !== true || !isEntry) return object;
+  const map = new protobuf.MapField(name, object.id, scalarOf(key), value.typeName ?? scalarOf(value), object.options);
+  type.remove(object).add(Object.assign(map, { jsonName: object.jsonName }));
+  return map;
 }

@@ -2,7 +2,8 @@
 import protobuf from 'protobufjs';
 import { invalidSchema, messageOf } from '../../errors.ts';
 import type { Budget, Steps } from '../format.ts';
-import { describe, type FileDescriptor, optionsOf } from './descriptor.ts';
+import { describe, type FileDescriptor } from './descriptor.ts';
+import { type Option, Tokens } from './tokens.ts';
 
 export interface ProtoFile {
   readonly descriptor: FileDescriptor;
@@ -16,36 +17,35 @@ interface Statement {
   readonly line: number;
 }
 
-const TOKEN = /\/\/.*|\/\*[\s\S]*?(?:\*\/|$)|"(?:[^"\\\n]|\\.)*"?|'(?:[^'\\\n]|\\.)*'?|[\w.]+|\s+|[\s\S]/g;
-const HEADER = /^(syntax|edition|package|import|option)\b/;
 /** The statements that change the meaning of declarations. */
 const CONTEXT = /^(syntax|edition|package|option\s+features)\b/;
 /** protobufjs needs a time that grows with the square of a message's fields. A field has five or six tokens. */
 const MAX_TOKENS = 6000;
 const MAX_ENUM_TOKENS = 24_000;
-const MAX_NAME_LENGTH = 500;
+/** What a custom option counts as, with its brackets or its keyword. protobufjs gets only a placeholder for it. */
+const TOKENS_PER_CUSTOM_OPTION = 0.25;
 const MAX_CONTEXT_LENGTH = 2000;
 /** What a call of the parser costs beside its tokens. */
 const STEPS_PER_STATEMENT = 128;
 
 export function* parseFile(text: string, budget: Budget): Steps<ProtoFile> {
-  const all = yield* statementsOf(text, budget);
+  const { statements: all, fileOptions, table } = yield* statementsOf(new Tokens(text, budget));
   const context = all.flatMap((each) => (CONTEXT.test(each.text) ? each.text.replace(/\s+/g, ' ') : [])).join('');
   if (context.length > MAX_CONTEXT_LENGTH) throw invalidSchema('its syntax, package and features are too long');
   const parse = (statement: Statement) => parseStatement(context, statement);
   const dependency: string[] = [];
   const publicDependency: number[] = [];
+  const weakDependency: number[] = [];
   const head = parse({ text: '', line: 1 });
-  const options = { ...head.space.options };
   const { messageType, enumType, service, extension } = describe([]);
   const types: protobuf.ReflectionObject[] = [];
   for (const statement of all.filter((each) => !CONTEXT.test(each.text))) {
     if (budget.spend(STEPS_PER_STATEMENT)) yield;
     const { space, imports, weakImports } = parse(statement);
     if (/^import\s+public\b/.test(statement.text)) publicDependency.push(dependency.length);
+    if (weakImports !== undefined) weakDependency.push(dependency.length);
     dependency.push(...(imports ?? []), ...(weakImports ?? []));
-    if (HEADER.test(statement.text)) Object.assign(options, space.options);
-    const described = describe(space.nestedArray);
+    const described = describe(space.nestedArray, table);
     messageType.push(...described.messageType);
     enumType.push(...described.enumType);
     service.push(...described.service);
@@ -59,7 +59,8 @@ export function* parseFile(text: string, budget: Budget): Steps<ProtoFile> {
     edition: keyword === 'edition' ? `EDITION_${version}` : undefined,
     dependency,
     publicDependency,
-    options: optionsOf(options),
+    weakDependency,
+    options: fileOptions.flat(),
     messageType,
     enumType,
     service,
@@ -78,30 +79,49 @@ function parseStatement(context: string, { text, line }: Statement) {
   }
 }
 
-/** The statements at the top level. */
-function* statementsOf(source: string, budget: Budget): Steps<Statement[]> {
+/** Stands for a whole option where a token is expected. */
+const AN_OPTION = 'an option';
+
+/** The statements at the top level, with placeholders for their options. */
+function* statementsOf(tokens: Tokens) {
   const statements: Statement[] = [];
-  let [text, tokens, depth, line, firstLine] = ['', 0, 0, 1, 1];
-  let first = '';
-  for (const [token] of source.matchAll(TOKEN)) {
-    if (budget.spend()) yield;
-    if (/^(\s|\/[/*])/.test(token)) {
-      const breaks = token.replace(/[^\n]+/g, '');
-      line += breaks.length;
-      if (tokens > 0) text += breaks || ' ';
-      continue;
-    }
-    if (tokens === 0) [firstLine, first] = [line, token];
-    const limit = first === 'enum' ? MAX_ENUM_TOKENS : MAX_TOKENS;
-    if (++tokens > limit) throw invalidSchema(`the declaration in line ${firstLine} has more than ${limit} tokens`);
-    if (token.length > MAX_NAME_LENGTH && /^[\w.]/.test(token))
-      throw invalidSchema(`a name in line ${line} is too long`);
-    text += token;
-    if (token === '{') depth++;
-    if (token === '}') depth--;
-    if (depth > 0 || !(token === ';' || (token === '}' && first !== 'option'))) continue;
-    if (text !== ';') statements.push({ text, line: firstLine });
-    [text, tokens, depth] = ['', 0, 0];
+  const fileOptions: Option[][] = [];
+  const table: Option[][] = [];
+  // Moves to the first token.
+  yield* tokens.take();
+  tokens.flush();
+  while (tokens.next !== '') {
+    const { line, next: first } = tokens;
+    const text = yield* statementText(tokens, first === 'option' ? fileOptions : table);
+    if (first !== ';') statements.push({ text, line });
   }
-  return tokens === 0 ? statements : [...statements, { text, line: firstLine }];
+  return { statements, fileOptions, table };
+}
+
+function* statementText(tokens: Tokens, table: Option[][]): Steps<string> {
+  const { line, next: first } = tokens;
+  const limit = first === 'enum' ? MAX_ENUM_TOKENS : MAX_TOKENS;
+  let [count, depth, previous, text] = [0, 0, ';', ''];
+  do {
+    const token = yield* tokens.take();
+    text += tokens.flush();
+    const isStatement = token === 'option' && ';{}'.includes(previous);
+    if (isStatement || token === '[' || (token === ',' && previous === AN_OPTION)) {
+      const option = yield* readOption(tokens, table, isStatement ? '; option ' : ', ', first === 'option');
+      [count, previous, text] = [count + option.count, AN_OPTION, text + option.text];
+    } else [count, previous] = [count + Number(previous !== AN_OPTION), token];
+    if (count > limit) throw invalidSchema(`the declaration in line ${line} has more than ${limit} tokens`);
+    depth += Number(token === '{') - Number(token === '}');
+  } while (tokens.next !== '' && (depth > 0 || !';}'.includes(previous)));
+  return text;
+}
+
+/** Adds an option to a table, and returns what protobufjs gets for it. It needs standard options, such as `packed`, itself. */
+function* readOption(tokens: Tokens, table: Option[][], separator: string, isOfFile: boolean) {
+  const { next: first, count: before } = tokens;
+  const placeholder = `(_${table.length}) = 0`;
+  table.push(yield* tokens.option());
+  const text = tokens.flush();
+  if (first === '(') return { text: placeholder + text.replace(/[^\n]+/g, ''), count: TOKENS_PER_CUSTOM_OPTION };
+  return { text: isOfFile ? text : placeholder + separator + text, count: tokens.count - before };
 }

@@ -1,31 +1,31 @@
 /** Writes a descriptor as a `.proto` file. Confluent's clients for Python, Go and .NET register descriptors instead of text. */
-import { isObject } from '../../store/records.ts';
+import { isUtf8 } from 'node:buffer';
 import type { Budget, Steps } from '../format.ts';
 import {
   camelCase,
   type EnumDescriptor,
   type FieldDescriptor,
   type FileDescriptor,
+  isMapEntry,
   type MessageDescriptor,
-  type Options,
   type Range,
   type Reserving,
   type ServiceDescriptor,
+  scalarOf,
 } from './descriptor.ts';
-
-/** The standard options whose values are names, not strings. */
-const OF_ENUMS = /^(optimizeFor|ctype|jstype|idempotencyLevel|retention|targets|features\..*)$/;
+import { escaped, type Option, type OptionValue } from './tokens.ts';
 
 export function* printFile(file: FileDescriptor, budget: Budget): Steps<string> {
-  const { syntax = 'proto2', edition, dependency = [], publicDependency = [] } = file;
-  const isPublic = new Set(publicDependency);
+  const { syntax = 'proto2', edition, dependency = [] } = file;
+  const [isPublic, isWeak] = [new Set(file.publicDependency), new Set(file.weakDependency)];
+  const modifier = (at: number): string => (isPublic.has(at) ? 'public ' : isWeak.has(at) ? 'weak ' : '');
   const head = [
     edition === undefined ? `syntax = "${syntax}";` : `edition = "${String(edition).replace('EDITION_', '')}";`,
     ...(file.package === undefined ? [] : [`package ${file.package};`]),
   ];
   const blocks = [
     head,
-    dependency.map((path, at) => `import ${isPublic.has(at) ? 'public ' : ''}${JSON.stringify(path)};`),
+    dependency.map((path, at) => `import ${modifier(at)}${JSON.stringify(path)};`),
     optionLines(file.options),
   ];
   for (const each of file.messageType ?? []) blocks.push(yield* message(each, syntax, budget));
@@ -39,10 +39,13 @@ function* message(type: MessageDescriptor, syntax: string, budget: Budget): Step
   if (budget.spend(1 + fields.length * (1 + (nestedType.length + oneofDecl.length) / 64))) yield;
   const lines = [...optionLines(type.options), ...reserved(type, 1)];
   const entries = new Set<MessageDescriptor>();
+  // Values name a nested message by its position, which `map<>` would change for those after its entry.
+  const lastRegular = nestedType.findLastIndex((each) => !isMapEntry(each));
+  const implicit = nestedType.slice(lastRegular + 1);
   const printedOneofs = new Set<number>();
   for (const each of fields) {
     const { oneofIndex, typeName = '' } = each;
-    const entry = nestedType.find(({ name, options }) => options?.mapEntry === true && typeName.endsWith(`.${name}`));
+    const entry = implicit.find(({ name }) => typeName.endsWith(`.${name}`));
     const group = nestedType.find(({ name }) => each.type === 'TYPE_GROUP' && typeName.endsWith(`.${name}`));
     if (group !== undefined) {
       entries.add(group);
@@ -55,12 +58,9 @@ function* message(type: MessageDescriptor, syntax: string, budget: Budget): Step
     else if (!printedOneofs.has(oneofIndex)) {
       printedOneofs.add(oneofIndex);
       const members = fields.filter((other) => other.oneofIndex === oneofIndex);
-      lines.push(
-        ...block(
-          `oneof ${oneofDecl[oneofIndex]?.name}`,
-          members.map((member) => field(member, typeText(member))),
-        ),
-      );
+      const { name, options } = oneofDecl[oneofIndex] ?? {};
+      const body = [...optionLines(options), ...members.map((member) => field(member, typeText(member)))];
+      lines.push(...block(`oneof ${name}`, body));
     }
   }
   lines.push(...ranges('extensions', type.extensionRange, 1), ...extensions(type.extension, syntax));
@@ -83,14 +83,16 @@ function labelled(each: FieldDescriptor, syntax: string): string {
 
 function field({ name = '', number, type, defaultValue, jsonName, options }: FieldDescriptor, before: string): string {
   const all = assignments(options);
-  const isText = type === 'TYPE_STRING' || type === 'TYPE_BYTES';
-  if (defaultValue !== undefined) all.push(`default = ${isText ? JSON.stringify(defaultValue) : defaultValue}`);
+  if (defaultValue !== undefined) {
+    const literal = type === 'TYPE_STRING' ? valueText(Buffer.from(defaultValue)) : defaultValue;
+    all.push(`default = ${type === 'TYPE_BYTES' ? `"${defaultValue}"` : literal}`);
+  }
   if (jsonName !== undefined && jsonName !== camelCase(name)) all.push(`json_name = ${JSON.stringify(jsonName)}`);
   return `${before} ${name} = ${number}${inBrackets(all)};`;
 }
 
-function typeText({ type, typeName }: FieldDescriptor): string {
-  return typeName ?? String(type).slice('TYPE_'.length).toLowerCase();
+function typeText(each: FieldDescriptor): string {
+  return each.typeName ?? scalarOf(each);
 }
 
 function enumeration(type: EnumDescriptor): string[] {
@@ -102,11 +104,12 @@ function enumeration(type: EnumDescriptor): string[] {
 
 function service({ name, method = [], options }: ServiceDescriptor): string[] {
   const stream = (is: boolean | undefined): string => (is === true ? 'stream ' : '');
-  const methods = method.map(
-    (each) =>
+  const methods = method.flatMap((each) => {
+    const head =
       `rpc ${each.name} (${stream(each.clientStreaming)}${each.inputType}) ` +
-      `returns (${stream(each.serverStreaming)}${each.outputType});`,
-  );
+      `returns (${stream(each.serverStreaming)}${each.outputType})`;
+    return each.options?.length ? block(head, optionLines(each.options)) : `${head};`;
+  });
   return block(`service ${name}`, [...optionLines(options), ...methods]);
 }
 
@@ -124,15 +127,23 @@ function ranges(keyword: string, all: readonly Range[] = [], beyond: number): st
   );
 }
 
-function assignments(options: Options = {}, prefix = ''): string[] {
-  return Object.entries(options).flatMap(([key, given]) => {
-    const name = prefix + key.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
-    if (isObject(given)) return assignments(given, `${name}.`);
-    return [given].flat().map((value) => `${name} = ${OF_ENUMS.test(prefix + key) ? value : JSON.stringify(value)}`);
-  });
+function assignments(options: readonly Option[] = []): string[] {
+  return options.map(({ name, value }) => `${name.replace(/^\[(.*)\]$/, '($1)')} = ${valueText(value)}`);
 }
 
-function optionLines(options: Options | undefined): string[] {
+function valueText(value: OptionValue): string {
+  if (typeof value === 'string') return value;
+  if (!Array.isArray(value)) return `"${escaped(value, isUtf8(value))}"`;
+  const byName = new Map<string, string[]>();
+  for (const each of value) {
+    const text = valueText(each.value);
+    if (byName.get(each.name)?.push(text) === undefined) byName.set(each.name, [text]);
+  }
+  const fields = [...byName].map(([name, all]) => `${name}: ${all.length > 1 ? `[${all.join(', ')}]` : all[0]}`);
+  return `{ ${fields.join(', ')} }`;
+}
+
+function optionLines(options: readonly Option[] | undefined): string[] {
   return assignments(options).map((each) => `option ${each};`);
 }
 

@@ -1,52 +1,58 @@
 import protobuf from 'protobufjs';
-import descriptors from 'protobufjs/ext/descriptor.js';
 import protojson from 'protobufjs/ext/protojson.js';
-import { invalidSchema, invalidValue, messageOf } from '../../errors.ts';
-import { isObject, sortedJson } from '../../store/records.ts';
+import { invalidValue, messageOf } from '../../errors.ts';
+import { isObject } from '../../json-objects.ts';
 import { Budget, type Incompatibility, MAX_STEPS, type ParsedSchema, type Source, type Steps } from '../format.ts';
 import { parseKeepingDigits } from '../json-tree.ts';
 import { protobufProblems } from './compatibility.ts';
-import type { FileDescriptor, MessageDescriptor } from './descriptor.ts';
-import { Linker, scopeOf } from './link.ts';
+import { type FileDescriptor, isMapEntry, type MessageDescriptor, scopeOf, scopesIn } from './descriptor.ts';
+import { Linker } from './link.ts';
+import { OptionCodec } from './options.ts';
 import { parseFile } from './parse.ts';
 import { printFile } from './print.ts';
+import { decodeDescriptor, encodeDescriptor, identityOf } from './serialized.ts';
+import { BUILT_IN_OPTIONS } from './standard-imports.ts';
 
-/** A descriptor is decoded without a pause. */
-const MAX_DESCRIPTOR_LENGTH = 256 * 1024;
+/** `BUILT_IN_OPTIONS`, linked once and then only read. */
+let builtIn: Linker | undefined;
 
 export function* parseProtobuf({ text: given, references }: Source): Steps<ParsedSchema> {
   const budget = new Budget();
-  const text = /^[A-Za-z0-9+/]+={0,2}$/.test(given) ? yield* printFile(decodeDescriptor(given), budget) : given;
-  const file = yield* parseFile(text, budget);
+  builtIn ??= (yield* linked(BUILT_IN_OPTIONS, [], new Budget())).linker;
+  const isDescriptor = /^[A-Za-z0-9+/]+={0,2}$/.test(given);
+  const text = isDescriptor ? yield* textOf(decodeDescriptor(given), references, builtIn, budget) : given;
+  const { file, linker } = yield* linked(text, references, budget);
+  const options = new OptionCodec([linker, builtIn], budget);
+  yield* options.encodeAll(file);
+  return new ProtobufSchema(text, file, linker, options.skipped, yield* identityOf(file, options.skipped, false));
+}
+
+function* linked(text: string, references: Source['references'], budget: Budget) {
+  const parsed = yield* parseFile(text, budget);
   const linker = new Linker(references, budget);
-  yield* linker.link(file);
-  return new ProtobufSchema(text, file.descriptor, linker, yield* identityOf(file.descriptor, false));
+  yield* linker.link(parsed);
+  return { file: parsed.descriptor, linker };
 }
 
-function decodeDescriptor(base64: string): FileDescriptor {
-  if (base64.length > MAX_DESCRIPTOR_LENGTH) throw invalidSchema('the descriptor is too long; register its text');
-  const type = descriptors.FileDescriptorProto;
-  try {
-    return type.toObject(type.decode(Buffer.from(base64, 'base64')), { enums: String, longs: String });
-  } catch (cause) {
-    throw invalidSchema(`it is neither a .proto file nor a descriptor in base64: ${messageOf(cause)}`, cause);
-  }
+/** A descriptor has only the numbers of custom options. Their names are known once the rest of it has been linked. */
+function* textOf(
+  file: FileDescriptor,
+  references: Source['references'],
+  standard: Linker,
+  budget: Budget,
+): Steps<string> {
+  const options = new OptionCodec([standard], budget);
+  yield* options.decodeAll(file);
+  const text = yield* printFile(file, budget);
+  if (options.skipped.length === 0) return text;
+  const { linker } = yield* linked(text, references, budget);
+  yield* new OptionCodec([linker, standard], budget).decodeAll(file);
+  return yield* printFile(file, budget);
 }
 
-/** @param isNormalized whether the order of fields and imports is ignored */
-function* identityOf({ messageType = [], ...file }: FileDescriptor, isNormalized: boolean): Steps<string> {
-  const sorted = (message: MessageDescriptor): MessageDescriptor => ({
-    ...message,
-    field: (message.field ?? []).toSorted((a, b) => a.number! - b.number!),
-    nestedType: (message.nestedType ?? []).map(sorted),
-  });
-  const { enumType = [], dependency = [], ...rest } = file;
-  const parts = [sortedJson([rest, isNormalized ? dependency.toSorted() : dependency])];
-  for (const each of [...messageType, ...enumType]) {
-    yield;
-    parts.push(sortedJson(isNormalized ? sorted(each) : each));
-  }
-  return parts.join();
+function withEntriesLast(message: MessageDescriptor): MessageDescriptor {
+  const nested = (message.nestedType ?? []).map(withEntriesLast);
+  return { ...message, nestedType: nested.sort((a, b) => Number(isMapEntry(a)) - Number(isMapEntry(b))) };
 }
 
 class ProtobufSchema implements ParsedSchema {
@@ -54,20 +60,35 @@ class ProtobufSchema implements ParsedSchema {
   readonly identity: string;
   readonly file: FileDescriptor;
   readonly declarations: Linker['declarations'];
+  readonly #missingImports: ReadonlySet<string>;
+  readonly #skippedOptions: readonly string[];
   readonly #root: protobuf.Root;
   /** Counts the fields of the messages of one value. Undefined before the first value. */
   #fields: Budget | undefined;
 
-  constructor(text: string, file: FileDescriptor, { declarations, root }: Linker, identity: string) {
+  constructor(text: string, file: FileDescriptor, linker: Linker, skippedOptions: readonly string[], identity: string) {
+    const { declarations, root, missing } = linker;
     this.text = text;
     this.identity = identity;
     this.file = file;
     this.declarations = declarations;
+    this.#missingImports = missing;
+    this.#skippedOptions = skippedOptions;
     this.#root = root;
   }
 
   *normalized() {
-    return { text: this.text, identity: yield* identityOf(this.file, true) };
+    // Clients that normalize do not count the entries of maps when they name a nested message by its position.
+    const isShifted = [...scopesIn(this.file)].some(([, { nestedType = [] }]) =>
+      nestedType.some((each, at) => !isMapEntry(each) && isMapEntry(nestedType[at - 1])),
+    );
+    const messageType = (this.file.messageType ?? []).map(withEntriesLast);
+    const text = isShifted ? yield* printFile({ ...this.file, messageType }, new Budget()) : this.text;
+    return { text, identity: yield* identityOf(this.file, this.#skippedOptions, true) };
+  }
+
+  fieldNames(): string[] {
+    return (this.file.messageType ?? []).flatMap(({ field = [] }) => field.map(({ name = '' }) => name));
   }
 
   problemsReading(writer: ParsedSchema, budget: Budget): Steps<Incompatibility[]> {
@@ -76,10 +97,7 @@ class ProtobufSchema implements ParsedSchema {
   }
 
   serialized(): string {
-    const type = descriptors.FileDescriptorProto;
-    const { syntax } = this.file;
-    const file = { ...this.file, name: 'default', syntax: syntax === 'proto2' ? undefined : syntax };
-    return Buffer.from(type.encode(type.fromObject(file)).finish()).toString('base64');
+    return encodeDescriptor(this.file, this.#missingImports);
   }
 
   /**

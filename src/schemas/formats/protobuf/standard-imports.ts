@@ -67,13 +67,26 @@ const OF_GOOGLE = new Map(
 );
 
 const OF_CONFLUENT = new Map([
-  // It declares only options, which need no declaration here.
-  ['confluent/meta.proto', 'package confluent;'],
+  // Without the options themselves: each schema would get its own copy of `descriptor.proto`, which they extend.
+  [
+    'confluent/meta.proto',
+    `package confluent; ${message('Rule', 'string name, string doc, string expr, string sql')}
+    message Meta { string doc = 1; map<string, string> params = 2; repeated string tags = 3; repeated Rule rules = 4; }`,
+  ],
+  ['confluent/type/variant.proto', `package confluent.type; ${message('Variant', 'bytes metadata, bytes value')}`],
   [
     'confluent/type/decimal.proto',
     `package confluent.type; ${message('Decimal', 'bytes value, uint32 precision, int32 scale')}`,
   ],
 ]);
+
+/** A file that declares the options that need no import: Protobuf's own, and those of `confluent/meta.proto`. */
+export const BUILT_IN_OPTIONS = [
+  `syntax = "proto3"; package confluent; import "confluent/meta.proto"; ${imports('descriptor')}`,
+  ...Object.entries({ file: 'File', message: 'Message', field: 'Field', enum: 'Enum', enum_value: 'EnumValue' }).map(
+    ([name, kind]) => `extend google.protobuf.${kind}Options { Meta ${name}_meta = 1088; }`,
+  ),
+].join('');
 
 /** The text of a file, or the types of one in `google/protobuf`. Undefined for other paths. */
 export function standardImport(path: string): string | protobuf.ReflectionObject[] | undefined {

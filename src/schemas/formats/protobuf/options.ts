@@ -1,0 +1,206 @@
+/**
+ * Converts options between the text of a `.proto` file and the bytes of a descriptor. Clients act on them: a rule that masks
+ * fields finds them by `(confluent.field_meta).tags`.
+ */
+import protobuf from 'protobufjs';
+import type { Budget, Steps } from '../format.ts';
+import { type FieldDescriptor, type FileDescriptor, isMapEntry, optionOwners, scalarOf } from './descriptor.ts';
+import type { Declaration, Linker } from './link.ts';
+import { integerOf, type Option, type OptionValue } from './tokens.ts';
+
+/** A field of a message in an option, or an extension of it. */
+interface Member {
+  /** As in `Option`. */
+  readonly name: string;
+  readonly field: FieldDescriptor;
+  /** Undefined for scalars. */
+  readonly type: Declaration | undefined;
+}
+
+const [LEN, START_GROUP, END_GROUP] = [2, 3, 4];
+const INTEGERS = [
+  ...['int32', 'sint32', 'sfixed32', 'uint32', 'fixed32'],
+  ...['int64', 'sint64', 'sfixed64', 'uint64', 'fixed64'],
+] as const;
+const BOOLEANS = new Map([
+  ...['true', 'True', 't', '1'].map((each) => [each, true] as const),
+  ...['false', 'False', 'f', '0'].map((each) => [each, false] as const),
+]);
+
+export class OptionCodec {
+  /** The options that no file declares, or whose values do not fit. They cannot be converted. */
+  readonly skipped: string[] = [];
+  readonly #linkers: readonly Linker[];
+  readonly #budget: Budget;
+  readonly #members = new Map<string, ReadonlyMap<string | number, Member>>();
+
+  /** @param linkers where to look for declarations; earlier ones win */
+  constructor(linkers: readonly Linker[], budget: Budget) {
+    this.#linkers = linkers;
+    this.#budget = budget;
+  }
+
+  /** Sets `optionBytes` throughout a file. Options that mean the same get the same bytes. */
+  *encodeAll(file: FileDescriptor): Steps<void> {
+    for (const { owner, type, scope } of optionOwners(file)) {
+      if (this.#budget.spend()) yield;
+      const bytes = owner.options && (yield* this.#encode(owner.options, this.#declared(type), scope, owner.name));
+      if (bytes?.length) owner.optionBytes = bytes;
+    }
+  }
+
+  /** Sets `options` throughout a file. */
+  *decodeAll(file: FileDescriptor): Steps<void> {
+    for (const { owner, type } of optionOwners(file)) {
+      if (this.#budget.spend()) yield;
+      if (owner.optionBytes === undefined) continue;
+      owner.options = yield* this.#decode(protobuf.Reader.create(owner.optionBytes), this.#declared(type), 0);
+    }
+  }
+
+  *#encode(options: readonly Option[], type: Declaration, scope: string, place = ''): Steps<Buffer> {
+    const byMember = new Map<Member, OptionValue[]>();
+    for (const { name, value } of options) {
+      if (this.#budget.spend(2)) yield;
+      const member = this.#named(type, name, scope);
+      if (member === undefined) this.#skip(scope, place, { name, value });
+      else if (byMember.get(member)?.push(value) === undefined) byMember.set(member, [value]);
+    }
+    const parts: Buffer[][] = [];
+    for (const [member, values] of [...byMember].sort(([a], [b]) => a.field.number! - b.field.number!)) {
+      const isRepeated = member.field.label === 'LABEL_REPEATED';
+      // `(a).b = 1, (a).c = 2` sets two fields of one message.
+      const merged = values.every(Array.isArray) ? [values.flat()] : values.slice(-1);
+      const items: Buffer[] = [];
+      for (const value of isRepeated ? values : merged)
+        items.push(yield* this.#encodeField(member, value, scope, place));
+      parts.push(isMapEntry(member.type?.message) ? items.sort(Buffer.compare) : items);
+    }
+    return Buffer.concat(parts.flat());
+  }
+
+  *#encodeField({ name, field, type }: Member, value: OptionValue, scope: string, place: string): Steps<Buffer> {
+    const tag = (wireType: number): number => field.number! * 8 + wireType;
+    const writer = protobuf.Writer.create();
+    if (type?.message !== undefined && Array.isArray(value)) {
+      const inner = yield* this.#encode(value, type, scope, place);
+      if (field.type !== 'TYPE_GROUP') return Buffer.from(writer.uint32(tag(LEN)).bytes(inner).finish());
+      const end = protobuf.Writer.create().uint32(tag(END_GROUP));
+      return Buffer.concat([writer.uint32(tag(START_GROUP)).finish(), inner, end.finish()]);
+    }
+    const scalar = scalarOf(field);
+    const symbol = type?.enum?.value?.find((each) => each.name === value);
+    this.#budget.spend((type?.enum?.value?.length ?? 0) / 64);
+    const written = writeScalar(writer.uint32(tag(wireTypeOf(scalar))), scalar, symbol ? `${symbol.number}` : value);
+    if (written !== undefined) return Buffer.from(written.finish());
+    this.#skip(scope, place, { name, value });
+    return Buffer.alloc(0);
+  }
+
+  #skip(scope: string, place: string, option: Option): void {
+    const text = JSON.stringify([scope, place, option]);
+    this.#budget.spend(text.length / 16);
+    this.skipped.push(text);
+  }
+
+  /** Reads to the end of the reader or of a group. */
+  *#decode(reader: protobuf.Reader, type: Declaration, depth: number): Steps<Option[]> {
+    const options: Option[] = [];
+    while (reader.pos < reader.len) {
+      if (this.#budget.spend(2, depth)) yield;
+      const tag = reader.uint32();
+      const [number, wireType] = [tag >>> 3, tag & 7];
+      if (wireType === END_GROUP) break;
+      const member = this.#membersOf(type).get(number);
+      if (member?.type?.message !== undefined && (wireType === LEN || wireType === START_GROUP)) {
+        const inner = wireType === LEN ? protobuf.Reader.create(reader.bytes()) : reader;
+        options.push({ name: member.name, value: yield* this.#decode(inner, member.type, depth + 1) });
+      } else if (member !== undefined && [LEN, wireTypeOf(scalarOf(member.field))].includes(wireType)) {
+        for (const value of this.#scalars(reader, member, wireType)) options.push({ name: member.name, value });
+      } else {
+        this.skipped.push(`${type.fullName} ${number}`);
+        reader.skipType(wireType, 0, number);
+      }
+    }
+    return options;
+  }
+
+  /** One value, or all that are packed together. */
+  *#scalars(reader: protobuf.Reader, { field, type }: Member, wireType: number): Generator<OptionValue> {
+    const scalar = scalarOf(field);
+    const symbols = type?.enum?.value ?? [];
+    const end = wireType === wireTypeOf(scalar) ? reader.pos + 1 : reader.uint32() + reader.pos;
+    while (reader.pos < end) {
+      this.#budget.spend(1 + symbols.length / 64);
+      const value = readScalar(reader, scalar);
+      yield symbols.find((each) => `${each.number}` === value)?.name ?? value;
+    }
+  }
+
+  /** The name of an extension is searched from the innermost scope outwards. */
+  #named(type: Declaration, name: string, scope: string): Member | undefined {
+    const members = this.#membersOf(type);
+    if (!name.startsWith('[')) return members.get(name);
+    if (name.startsWith('[.')) return members.get(`[${name.slice(2)}`);
+    for (let outer = scope; ; outer = outer.slice(0, outer.lastIndexOf('.'))) {
+      this.#budget.spend(1 + outer.length / 64);
+      const found = members.get(`[${`${outer}.${name.slice(1)}`.slice(1)}`);
+      if (found !== undefined || outer === '') return found;
+    }
+  }
+
+  /** By name and by number. */
+  #membersOf({ fullName, message, all }: Declaration): ReadonlyMap<string | number, Member> {
+    const known = this.#members.get(fullName);
+    if (known !== undefined) return known;
+    const members = new Map<string | number, Member>();
+    const add = (name: string, field: FieldDescriptor, types: Declaration['all']): void => {
+      this.#budget.spend();
+      const member = { name, field, type: types.get(field.typeName ?? '') };
+      members.set(name, member).set(field.number!, member);
+    };
+    for (const { extensions, declarations } of this.#linkers.toReversed()) {
+      for (const [name, field] of extensions.get(fullName) ?? []) add(`[${name.slice(1)}]`, field, declarations);
+    }
+    // protobufjs has the fields of Protobuf's own files in camel case.
+    const isStandard = fullName.startsWith('.google.protobuf.');
+    for (const field of message?.field ?? []) {
+      const name = isStandard ? field.name!.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`) : field.name!;
+      add(field.type === 'TYPE_GROUP' ? field.typeName!.split('.').at(-1)! : name, field, all);
+    }
+    this.#members.set(fullName, members);
+    return members;
+  }
+
+  #declared(fullName: string): Declaration {
+    return this.#linkers.at(-1)!.declarations.get(fullName)!;
+  }
+}
+
+function wireTypeOf(scalar: string): number {
+  return Reflect.get(protobuf.types.basic, scalar) ?? LEN;
+}
+
+/** Undefined if the value is not of this type. */
+function writeScalar(writer: protobuf.Writer, scalar: string, value: OptionValue): protobuf.Writer | undefined {
+  if (scalar === 'string' || scalar === 'bytes') return Buffer.isBuffer(value) ? writer.bytes(value) : undefined;
+  if (typeof value !== 'string') return undefined;
+  if (scalar === 'bool') return BOOLEANS.has(value) ? writer.bool(BOOLEANS.get(value) === true) : undefined;
+  const integer = integerOf(value);
+  if (scalar === 'float' || scalar === 'double') {
+    const number = Number(integer ?? value.replace(/inf(inity)?$/i, 'Infinity').replace(/f$/i, ''));
+    return Number.isNaN(number) && !/^-?nan$/i.test(value) ? undefined : writer[scalar](number);
+  }
+  const method = INTEGERS.find((each) => each === scalar);
+  if (method === undefined || integer === undefined) return undefined;
+  const bits = Number(method.slice(-2));
+  if (integer !== (/^[uf]/.test(method) ? BigInt.asUintN : BigInt.asIntN)(bits, integer)) return undefined;
+  return Reflect.apply(writer[method], writer, [bits === 32 ? Number(integer) : `${integer}`]);
+}
+
+function readScalar(reader: protobuf.Reader, scalar: string): OptionValue {
+  if (scalar === 'bool') return `${reader.bool()}`;
+  if (scalar === 'float' || scalar === 'double') return `${reader[scalar]()}`.replace('Infinity', 'inf').toLowerCase();
+  const method = INTEGERS.find((each) => each === scalar);
+  return method === undefined ? Buffer.from(reader.bytes()) : `${reader[method]()}`;
+}

@@ -1,0 +1,138 @@
+/** A `FileDescriptorProto` as bytes: what clients send and get in base64, and what tells whether two files mean the same. */
+import { createHash } from 'node:crypto';
+import { createRequire } from 'node:module';
+import protobuf from 'protobufjs';
+import { invalidSchema, messageOf } from '../../errors.ts';
+import type { Steps } from '../format.ts';
+import {
+  type EnumDescriptor,
+  type FieldDescriptor,
+  type FileDescriptor,
+  isMapEntry,
+  type MessageDescriptor,
+  type Range,
+  type Reserving,
+} from './descriptor.ts';
+
+const require = createRequire(import.meta.url);
+
+/** A descriptor is decoded without a pause. */
+const MAX_DESCRIPTOR_LENGTH = 256 * 1024;
+
+/** `descriptor.proto` with `optionBytes` instead of `options`, since protobufjs would drop the custom ones. */
+const TYPES = protobuf.Root.fromJSON(
+  JSON.parse(JSON.stringify(require('protobufjs/google/protobuf/descriptor.json')), (key, value) => {
+    if (key !== 'fields' || value.options === undefined) return value;
+    const { options, ...others } = value;
+    return { ...others, optionBytes: { type: 'bytes', id: options.id } };
+  }),
+);
+
+export function decodeDescriptor(base64: string): FileDescriptor {
+  if (base64.length > MAX_DESCRIPTOR_LENGTH) throw invalidSchema('the descriptor is too long; register its text');
+  const type = TYPES.lookupType('FileDescriptorProto');
+  try {
+    return type.toObject(type.decode(Buffer.from(base64, 'base64')), { enums: String, longs: String });
+  } catch (cause) {
+    throw invalidSchema(`it is neither a .proto file nor a descriptor in base64: ${messageOf(cause)}`, cause);
+  }
+}
+
+/** @param missing imports that are left out, because a client could not build a descriptor with them */
+export function encodeDescriptor(file: FileDescriptor, missing: ReadonlySet<string>): string {
+  const imports = withImports(
+    file,
+    (file.dependency ?? []).filter((path) => !missing.has(path)),
+  );
+  const syntax = file.syntax === 'proto2' ? undefined : file.syntax;
+  return Buffer.from(bytesOf({ ...imports, name: 'default', syntax })).toString('base64');
+}
+
+/**
+ * Ignores what Java's clients change when they print a file: the order of imports, and the position of oneofs.
+ * @param skipped the options that have no bytes
+ * @param isNormalized also ignores the order of fields, enum values and ranges, and whether the entry of a map is spelled out
+ */
+export function* identityOf(file: FileDescriptor, skipped: readonly string[], isNormalized: boolean): Steps<string> {
+  const { messageType = [], enumType = [], ...rest } = withImports(file, [...new Set(file.dependency)].sort());
+  const digest = createHash('sha256').update(JSON.stringify(skipped.toSorted()));
+  const add = (part: FileDescriptor) => digest.update(bytesOf(part));
+  add(isNormalized ? { ...rest, extension: byNumber(rest.extension) } : rest);
+  for (const each of messageType) {
+    yield;
+    add({ messageType: [isNormalized ? normalizedMessage(each) : withOneofsLast(each)] });
+  }
+  for (const each of enumType) {
+    yield;
+    add({ enumType: [isNormalized ? normalizedEnum(each) : each] });
+  }
+  return digest.digest('base64');
+}
+
+function bytesOf(descriptor: FileDescriptor): Uint8Array {
+  const type = TYPES.lookupType('FileDescriptorProto');
+  return type.encode(type.fromObject(descriptor)).finish();
+}
+
+function withImports(file: FileDescriptor, dependency: string[]): FileDescriptor {
+  const moved = (indexes: readonly number[] = []): number[] => {
+    const paths = new Set(indexes.map((at) => file.dependency?.[at]));
+    return dependency.flatMap((path, at) => (paths.has(path) ? at : []));
+  };
+  return {
+    ...file,
+    dependency,
+    publicDependency: moved(file.publicDependency),
+    weakDependency: moved(file.weakDependency),
+  };
+}
+
+function withOneofsLast(message: MessageDescriptor): MessageDescriptor {
+  const rank = ({ oneofIndex = -1, proto3Optional }: FieldDescriptor): number => (proto3Optional ? -1 : oneofIndex);
+  return {
+    ...message,
+    field: (message.field ?? []).toSorted((a, b) => rank(a) - rank(b)),
+    nestedType: (message.nestedType ?? []).map(withOneofsLast),
+  };
+}
+
+function normalizedMessage(message: MessageDescriptor): MessageDescriptor {
+  const { nestedType = [], oneofDecl = [], enumType = [] } = message;
+  const entries = new Map(nestedType.filter(isMapEntry).map((each) => [each.name, each]));
+  const fields = byNumber(message.field);
+  const oneofs = [...new Set(fields.flatMap((each) => each.oneofIndex ?? []))];
+  const normalizedField = (field: FieldDescriptor): FieldDescriptor => {
+    const entry = entries.get(field.typeName?.split('.').at(-1));
+    return {
+      ...field,
+      typeName: entry ? `map<${byNumber(entry.field).map((each) => each.typeName ?? each.type)}>` : field.typeName,
+      oneofIndex: field.oneofIndex === undefined ? undefined : oneofs.indexOf(field.oneofIndex),
+    };
+  };
+  return {
+    ...withSortedReservations(message),
+    field: fields.map(normalizedField),
+    oneofDecl: oneofs.map((at) => oneofDecl[at] ?? {}),
+    nestedType: nestedType.filter((each) => !isMapEntry(each)).map(normalizedMessage),
+    enumType: enumType.map(normalizedEnum),
+    extension: byNumber(message.extension),
+    extensionRange: byStart(message.extensionRange),
+  };
+}
+
+function normalizedEnum(type: EnumDescriptor): EnumDescriptor {
+  const byName = type.value?.toSorted((a, b) => (a.name! < b.name! ? -1 : 1));
+  return { ...withSortedReservations(type), value: byNumber(byName) };
+}
+
+function withSortedReservations<T extends Reserving>(type: T): T {
+  return { ...type, reservedRange: byStart(type.reservedRange), reservedName: type.reservedName?.toSorted() };
+}
+
+function byNumber<T extends { number?: number }>(all: readonly T[] = []): T[] {
+  return all.toSorted((a, b) => a.number! - b.number!);
+}
+
+function byStart(all: readonly Range[] = []): Range[] {
+  return all.toSorted((a, b) => a.start! - b.start!);
+}

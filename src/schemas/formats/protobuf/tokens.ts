@@ -1,0 +1,164 @@
+/** Reads the tokens of a `.proto` file, and the options in it. protobufjs loses repeated values, escapes and digits of options. */
+import { invalidSchema, type RegistryError } from '../../errors.ts';
+import type { Budget, Steps } from '../format.ts';
+
+/** A name or a number as it was written, the bytes of a string, or the fields of a message. */
+export type OptionValue = string | Buffer | Option[];
+
+/** An option, or a field in its value. The name of an extension is in brackets. */
+export interface Option {
+  readonly name: string;
+  readonly value: OptionValue;
+}
+
+const SPACE = /\/\/.*|\/\*[\s\S]*?(?:\*\/|$)|\s+/y;
+const TOKEN = /"(?:[^"\\\n]|\\.)*"?|'(?:[^'\\\n]|\\.)*'?|-?(?:\d+\.?\d*|\.\d+)[eE][+-]\d+|-?[\w.]+|[\s\S]/y;
+const ESCAPE = /\\([0-7]{1,3}|[xX][\da-fA-F]{1,2}|u[\da-fA-F]{4}|U00(?:0[\da-fA-F]|10)[\da-fA-F]{4}|.)/g;
+const CONTROLS: Readonly<Record<string, string>> = { a: '\x07', b: '\b', f: '\f', n: '\n', r: '\r', t: '\t', v: '\v' };
+const MAX_NAME_LENGTH = 500;
+
+export class Tokens {
+  /** The next token. Empty at the end. */
+  next = '';
+  /** Of the next token. */
+  line = 1;
+  /** How many were taken. */
+  count = 0;
+  readonly #source: string;
+  readonly #budget: Budget;
+  #at = 0;
+  #text = '';
+
+  constructor(source: string, budget: Budget) {
+    this.#source = source;
+    this.#budget = budget;
+  }
+
+  *take(): Steps<string> {
+    const taken = this.next;
+    this.#text += taken;
+    this.count++;
+    for (let space = this.#match(SPACE); ; space = this.#match(SPACE)) {
+      if (this.#budget.spend()) yield;
+      if (space === '') break;
+      const breaks = space.replace(/[^\n]+/g, '');
+      this.line += breaks.length;
+      this.#text += breaks || ' ';
+    }
+    this.next = this.#match(TOKEN);
+    if (this.next.length > MAX_NAME_LENGTH && isWord(this.next))
+      throw invalidSchema(`a name in line ${this.line} is too long`);
+    return taken;
+  }
+
+  /** What was taken since the last call. Comments are replaced by white space, and line breaks are kept. */
+  flush(): string {
+    const text = this.#text;
+    this.#text = '';
+    return text;
+  }
+
+  /** Reads `name = value`. A list gives one option for each item. */
+  *option(): Steps<Option[]> {
+    const path: string[] = [];
+    while (!(yield* this.#skip('='))) {
+      if (yield* this.#skip('(')) path.push(`[${yield* this.#name(')')}]`);
+      else if (isWord(this.next)) path.push(...(yield* this.take()).split('.').filter(Boolean));
+      else throw this.#unexpected();
+      this.#budget.spend(1, path.length);
+    }
+    const last = path.pop();
+    if (last === undefined) throw this.#unexpected();
+    const innermost = yield* this.#values(last, path.length);
+    return path.reduceRight((value, name): Option[] => [{ name, value }], innermost);
+  }
+
+  *#values(name: string, depth: number): Steps<Option[]> {
+    if (!(yield* this.#skip('['))) return [{ name, value: yield* this.#value(depth) }];
+    const options: Option[] = [];
+    while (!(yield* this.#skip(']'))) {
+      options.push({ name, value: yield* this.#value(depth) });
+      yield* this.#skip(',');
+    }
+    return options;
+  }
+
+  *#value(depth: number): Steps<OptionValue> {
+    this.#budget.spend(1, depth);
+    if (yield* this.#skip('{')) return yield* this.#message('}', depth + 1);
+    if (yield* this.#skip('<')) return yield* this.#message('>', depth + 1);
+    if (isWord(this.next)) return yield* this.take();
+    const parts: Buffer[] = [];
+    while (/^(["']).*\1$/s.test(this.next)) parts.push(unescaped((yield* this.take()).slice(1, -1)));
+    if (parts.length === 0) throw this.#unexpected();
+    return Buffer.concat(parts);
+  }
+
+  /** In Protobuf's text format. */
+  *#message(end: string, depth: number): Steps<Option[]> {
+    const fields: Option[][] = [];
+    while (!(yield* this.#skip(end))) {
+      if (this.next !== '[' && !isWord(this.next)) throw this.#unexpected();
+      const name = (yield* this.#skip('[')) ? `[${yield* this.#name(']')}]` : yield* this.take();
+      yield* this.#skip(':');
+      fields.push(yield* this.#values(name, depth));
+      if (!(yield* this.#skip(','))) yield* this.#skip(';');
+    }
+    return fields.flat();
+  }
+
+  *#name(end: string): Steps<string> {
+    let name = '';
+    while (!(yield* this.#skip(end))) {
+      if ((this.next !== '/' && !isWord(this.next)) || name.length > MAX_NAME_LENGTH) throw this.#unexpected();
+      name += yield* this.take();
+    }
+    return name;
+  }
+
+  *#skip(token: string): Steps<boolean> {
+    return this.next === token && (yield* this.take()) === token;
+  }
+
+  #match(sticky: RegExp): string {
+    sticky.lastIndex = this.#at;
+    const found = sticky.exec(this.#source)?.[0] ?? '';
+    this.#at += found.length;
+    return found;
+  }
+
+  #unexpected(): RegistryError {
+    return invalidSchema(`unexpected ${this.next.slice(0, 20) || 'end'} in an option (line ${this.line})`);
+  }
+}
+
+function isWord(token: string): boolean {
+  return /^-?[\w.]/.test(token);
+}
+
+function unescaped(literal: string): Buffer {
+  const asBytes = (text: string): string => Buffer.from(text).toString('latin1');
+  const bytes = asBytes(literal).replace(ESCAPE, (_all, code: string) => {
+    if (/^[0-7]/.test(code)) return String.fromCharCode(Number.parseInt(code, 8));
+    if (code.length === 1) return CONTROLS[code] ?? code;
+    const number = Number.parseInt(code.slice(1), 16);
+    return /^x/i.test(code) ? String.fromCharCode(number) : asBytes(String.fromCodePoint(number));
+  });
+  return Buffer.from(bytes, 'latin1');
+}
+
+/**
+ * The reverse of reading a string, without the quotes.
+ * @param isText keeps characters beyond ASCII. Java's clients would read their escaped bytes as one character each.
+ */
+export function escaped(bytes: Buffer, isText: boolean): string {
+  const octal = (character: string): string => `\\${character.charCodeAt(0).toString(8).padStart(3, '0')}`;
+  const text = bytes.toString(isText ? 'utf8' : 'latin1').replace(/["\\]/g, '\\$&');
+  return text.replace(isText ? /[^ -~\x80-\u{10ffff}]/gu : /[^ -~]/g, octal);
+}
+
+/** A decimal, hexadecimal or octal literal. */
+export function integerOf(token: string): bigint | undefined {
+  const [, sign, digits] = /^(-?)(0x[\da-f]+|0[0-7]*|[1-9]\d*)$/i.exec(token) ?? [];
+  return digits === undefined ? undefined : BigInt(digits.replace(/^0(?=\d)/, '0o')) * (sign ? -1n : 1n);
+}
