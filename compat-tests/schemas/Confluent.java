@@ -41,7 +41,7 @@ public final class Confluent {
         AvroSchema breaking = order(", {\"name\": \"count\", \"type\": \"int\"}");
         same(false, client.testCompatibility("java-value", breaking));
         same(true, client.testCompatibilityVerbose("java-value", breaking).get(0).contains("READER_FIELD_MISSING_DEFAULT_VALUE"));
-        same(409, codeOf(() -> client.register("java-value", breaking)));
+        same(40901, codeOf(() -> client.register("java-value", breaking)));
         same("NONE", client.updateCompatibility("java-value", "NONE"));
         same("NONE", client.getCompatibility("java-value"));
         int second = client.register("java-value", breaking, true);

@@ -9,7 +9,7 @@ const CODES = {
   VERSION_NOT_SOFT_DELETED: 40_407,
   NO_SUBJECT_CONFIG: 40_408,
   NO_SUBJECT_MODE: 40_409,
-  INCOMPATIBLE_SCHEMA: 409,
+  INCOMPATIBLE_SCHEMA: 40_901,
   INVALID_REQUEST: 422,
   INVALID_SCHEMA: 42_201,
   INVALID_VERSION: 42_202,
@@ -19,6 +19,7 @@ const CODES = {
   REFERENCE_EXISTS: 42_206,
   INVALID_SUBJECT: 42_208,
   SCHEMA_TOO_LARGE: 42_209,
+  INVALID_RULE_SET: 42_210,
   CONTEXT_NOT_EMPTY: 42_211,
   STORE_ERROR: 50_001,
 } as const;
@@ -40,6 +41,11 @@ export class RegistryError extends Error {
 
 export function invalidSchema(why: string, cause?: unknown): RegistryError {
   return new RegistryError('INVALID_SCHEMA', `Invalid schema: ${why}`, { cause });
+}
+
+/** A request has a setting that would have no effect. */
+export function unsupported(what: string): RegistryError {
+  return new RegistryError('INVALID_REQUEST', `${what} is not supported by this registry; remove it from the request`);
 }
 
 /** A value does not fit its schema. */

@@ -2,7 +2,7 @@
 import { Budget, MAX_STEPS, type ParsedSchema } from './formats/format.ts';
 import type { SchemaParser } from './parser.ts';
 import { configIn } from './settings.ts';
-import { isObject, type SchemaContent, type SchemaVersion } from './store/records.ts';
+import type { SchemaContent, SchemaVersion } from './store/records.ts';
 import type { RegistryState } from './store/state.ts';
 
 export interface Candidate extends SchemaContent {
@@ -25,13 +25,13 @@ export async function incompatibilities(
   candidate: Candidate,
   earlier: readonly SchemaVersion[],
 ): Promise<string[]> {
-  const { compatibilityLevel, compatibilityGroup } = configIn(state, candidate.subject);
+  const { compatibilityLevel, compatibilityGroup, validateFields } = configIn(state, candidate.subject);
+  const conflicts = validateFields === true ? reservationProblems(candidate, earlier.at(-1)) : [];
+  if (conflicts.length > 0) return conflicts.slice(0, MAX_MESSAGES);
   const level = String(compatibilityLevel);
   if (level === 'NONE') return [];
   const groupOf = ({ metadata }: SchemaContent): unknown =>
-    typeof compatibilityGroup === 'string' && isObject(metadata?.properties)
-      ? metadata.properties[compatibilityGroup]
-      : undefined;
+    typeof compatibilityGroup === 'string' ? metadata?.properties?.[compatibilityGroup] : undefined;
   const related = earlier.filter((each) => groupOf(each) === groupOf(candidate));
   const budget = new Budget(MAX_STEPS + STEPS_PER_VERSION * related.length);
   for (const old of related.slice(level.endsWith('_TRANSITIVE') ? 0 : -1).reverse()) {
@@ -44,6 +44,19 @@ export async function incompatibilities(
     return [...messages, `{oldSchemaVersion: ${old.version}}`, ...schema, `{compatibility: '${level}'}`];
   }
   return [];
+}
+
+/** The property `confluent:reserved` lists names that top-level fields must not have, now or in later versions. */
+function reservationProblems(candidate: Candidate, previous: SchemaVersion | undefined): string[] {
+  const reservedIn = (schema: SchemaContent | undefined): string[] =>
+    (schema?.metadata?.properties?.['confluent:reserved'] ?? '').split(',').flatMap((name) => name.trim() || []);
+  const reserved = new Set(reservedIn(candidate));
+  const removed = reservedIn(previous).filter((name) => !reserved.has(name));
+  const used = candidate.parsed.fieldNames().filter((name) => reserved.has(name));
+  return [
+    ...removed.map((name) => `The old schema reserves the field ${name} in its metadata, and the new schema does not.`),
+    ...used.map((name) => `The new schema has the field ${name}, which its metadata reserves.`),
+  ];
 }
 
 async function messagesOf(

@@ -29,13 +29,24 @@ export class SchemaParser {
     this.#scheduler = scheduler;
   }
 
-  /** A schema that a client has sent for a subject. Rejects with INVALID_SCHEMA or SCHEMA_TOO_LARGE. */
+  /**
+   * A schema that a client has sent for a subject. Rejects with INVALID_SCHEMA or SCHEMA_TOO_LARGE.
+   * @param isNew validates it as the subject's next version
+   */
   async given(state: RegistryState, subject: string, content: SchemaContent, isNew: boolean): Promise<ParsedSchema> {
     if (content.schema.length > MAX_LENGTH) {
       throw new RegistryError('SCHEMA_TOO_LARGE', `The schema has more than ${MAX_LENGTH} characters`);
     }
     const references = referencesOf(state, subject, content, isNew);
-    return this.#parse(content.schemaType, { text: content.schema, references, isNew });
+    // Otherwise a subject that another registry has accepted could never get another version.
+    const previous = isNew ? await this.storedIfValid(state, state.versions(subject).at(-1)) : undefined;
+    const tolerated = new Set(previous?.flaws && (await this.run(previous.flaws())));
+    return this.#parse(content.schemaType, { text: content.schema, references, isNew, tolerated });
+  }
+
+  /** Undefined also for a version that another registry has accepted and Samsa cannot parse. */
+  async storedIfValid(state: RegistryState, stored: SchemaVersion | undefined): Promise<ParsedSchema | undefined> {
+    return stored && this.stored(state, stored).catch(() => undefined);
   }
 
   async stored(state: RegistryState, stored: SchemaVersion): Promise<ParsedSchema> {

@@ -32,6 +32,11 @@ export function versionOf(state: RegistryState, subject: string, version: number
   return found;
 }
 
+/** The subject itself and, if it names no context, the same name in the other contexts. */
+export function inAllContexts(state: RegistryState, subject: string): string[] {
+  return [...new Set([subject, ...[...state.contexts].map((context) => qualified(subject, context))])];
+}
+
 /**
  * All versions with an id, also soft-deleted ones. Empty if there are none.
  * @param subject selects the context. One without a context is also looked for in the others, as deserializers expect.

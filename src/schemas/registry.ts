@@ -1,17 +1,16 @@
 /** A schema registry that is compatible with Confluent's. It needs only a client of the cluster. */
 import type { Cluster } from '../client/cluster.ts';
 import type { Scheduler } from '../platform/scheduler.ts';
+import { mergedMetadata, mergedRuleSet, readMetadata, readRuleSet, versionIn, withVersion } from './contracts.ts';
 import { invalidSchema, RegistryError } from './errors.ts';
 import { type Candidate, incompatibilities } from './evolution.ts';
 import type { ParsedSchema } from './formats/format.ts';
 import { SchemaParser } from './parser.ts';
-import { LATEST, subjectNotFound, versionOf } from './queries.ts';
+import { inAllContexts, LATEST, subjectNotFound, versionOf } from './queries.ts';
 import { checkWritable, configIn, modeIn, withoutAlias } from './settings.ts';
 import {
   contextRecord,
   guidOf,
-  isObject,
-  type JsonObject,
   type SchemaContent,
   type SchemaVersion,
   schemaKey,
@@ -20,15 +19,22 @@ import {
 } from './store/records.ts';
 import { type RegistryState, referredSubject } from './store/state.ts';
 import { type Decision, SchemaStore } from './store/store.ts';
-import { checkSubject, contextOf, DEFAULT_CONTEXT, qualified } from './subjects.ts';
+import { checkSubject, contextOf, DEFAULT_CONTEXT } from './subjects.ts';
 
 /** A schema as a client sends it. The version of a reference may be `LATEST`. */
 export interface SchemaRequest extends SchemaContent {
   readonly subject: string;
   /** Only for imports. */
   readonly id?: number | undefined;
-  /** Outside of imports it must be the next one. */
+  /** Only for imports. Default: computed from the content. */
+  readonly guid?: string | undefined;
+  /**
+   * Outside of imports it must be the next one, and then the schema gets a new version even if the subject has it. With `LATEST` it
+   * gets one unless it is the newest.
+   */
   readonly version?: number | undefined;
+  /** Skips the compatibility check. */
+  readonly force: boolean;
   readonly normalize: boolean;
 }
 
@@ -56,23 +62,30 @@ export class SchemaRegistry {
   async register(cluster: Cluster, request: SchemaRequest): Promise<SchemaVersion> {
     checkSubject(request.subject);
     // Producers register their schemas at each start. They do not wait for changes of others, and need no permission to write.
-    const state = await this.store.read(cluster);
-    const prepared = await this.#prepare(state, request, false);
-    const known = await this.#find(state, this.#inherit(state, prepared), false);
+    const known = await this.registered(await this.store.read(cluster), request);
     return known ?? this.store.change(cluster, (current) => this.#decide(current, request));
+  }
+
+  /** The version that makes a registration unnecessary. */
+  async registered(state: RegistryState, request: SchemaRequest): Promise<SchemaVersion | undefined> {
+    return this.#registered(state, await this.#prepare(state, request, false));
   }
 
   /** The version of a subject that has a schema. A subject without a context is also looked for in the other contexts. */
   async lookUp(state: RegistryState, request: SchemaRequest, withDeleted: boolean): Promise<SchemaVersion> {
     const subject = withoutAlias(state, request.subject);
-    const subjects = [subject, ...[...state.contexts].map((context) => qualified(subject, context))];
-    const existing = [...new Set(subjects)].filter((each) => state.versions(each, withDeleted).length > 0);
+    const existing = inAllContexts(state, subject).filter((each) => state.versions(each, withDeleted).length > 0);
     for (const each of existing) {
-      const found = await this.#find(
-        state,
-        await this.#prepare(state, { ...request, subject: each }, false),
-        withDeleted,
+      const prepared = await this.#prepare(state, { ...request, subject: each, id: undefined }, false).catch(
+        (failure: unknown) => {
+          // Its references may exist only in the context that was asked for.
+          if (each === subject || !(failure instanceof RegistryError)) throw failure;
+        },
       );
+      if (prepared === undefined) continue;
+      const versions = state.versions(each, withDeleted);
+      const found =
+        (await this.#find(state, prepared, versions)) ?? (await this.#find(state, inherit(state, prepared), versions));
       if (found !== undefined) return found;
     }
     throw existing.length === 0 ? subjectNotFound(subject) : new RegistryError('SCHEMA_NOT_FOUND', 'Schema not found');
@@ -83,7 +96,7 @@ export class SchemaRegistry {
    * @param version the one to compare with; default: those that the subject's level names
    */
   async check(state: RegistryState, request: SchemaRequest, version?: number): Promise<string[]> {
-    const prepared = this.#inherit(state, await this.#prepare(state, request, true));
+    const prepared = inherit(state, await this.#prepare(state, request, true));
     const all = state.versions(prepared.subject);
     const isAll = version === undefined || (version === LATEST && all.length === 0);
     return incompatibilities(
@@ -105,24 +118,23 @@ export class SchemaRegistry {
         : 'is not in import mode, so a schema cannot have an id';
       throw new RegistryError('OPERATION_NOT_PERMITTED', `Subject ${subject} ${why}`);
     }
-    const prepared = this.#inherit(state, await this.#prepare(state, request, !isImport));
-    const known = await this.#find(state, prepared, false);
+    const given = await this.#prepare(state, request, !isImport);
+    const known = await this.#registered(state, given);
     if (known !== undefined) return { records: [], result: known };
     const all = state.versions(subject, true);
     const next = (all.at(-1)?.version ?? 0) + 1;
-    const { version = next } = request;
-    if (!isImport) {
-      if (version !== next) throw invalidSchema(`the next version of ${subject} is ${next}, not ${version}`);
+    const version = request.version === LATEST ? next : (request.version ?? next);
+    if (!isImport && version !== next) throw invalidSchema(`the next version of ${subject} is ${next}, not ${version}`);
+    const prepared = isImport ? given : numbered(inherit(state, given), version);
+    if (!isImport && !request.force) {
       const reasons = await incompatibilities(this.parser, state, prepared, state.versions(subject));
       const why = `Schema being registered is incompatible with an earlier schema for subject "${subject}"`;
       if (reasons.length > 0)
         throw new RegistryError('INCOMPATIBLE_SCHEMA', `${why}, details: [${reasons.join(', ')}]`);
     }
-    const { schemaType, schema, references, metadata, ruleSet } = prepared;
-    const content = { schemaType, schema, references, metadata, ruleSet };
     const context = contextOf(subject);
-    const id = await this.#idFor(state, prepared);
-    const stored = { ...content, subject, version, id, guid: guidOf(content), deleted: false };
+    const { id, guid, schemaType, schema, references, metadata, ruleSet } = await this.#identified(state, prepared);
+    const stored = { subject, version, id, guid, schemaType, schema, references, metadata, ruleSet, deleted: false };
     const replaced = state.version(subject, version);
     if (id > MAX_ID || version > MAX_ID || (replaced !== undefined && replaced.id !== id)) {
       throw new RegistryError('OPERATION_NOT_PERMITTED', `Version ${version} of ${subject} cannot have the id ${id}`);
@@ -137,24 +149,34 @@ export class SchemaRegistry {
     return { records, result: stored };
   }
 
-  /** The same content has the same id in all subjects of a context. */
-  async #idFor(state: RegistryState, prepared: Prepared): Promise<number> {
-    const context = contextOf(prepared.subject);
-    const isSame = (each: SchemaVersion): boolean => each.schema === prepared.schema && hasSameParts(each, prepared);
-    if (prepared.id !== undefined) {
-      if (state.withId(context, prepared.id).every(isSame)) return prepared.id;
-      throw new RegistryError(
-        'OPERATION_NOT_PERMITTED',
-        `Overwrite new schema with id ${prepared.id} is not permitted.`,
-      );
+  /** The same content has the same id and GUID in all subjects of a context. */
+  async #identified(
+    state: RegistryState,
+    prepared: Prepared,
+  ): Promise<SchemaContent & Pick<SchemaVersion, 'id' | 'guid'>> {
+    const { subject, id, guid = guidOf(prepared) } = prepared;
+    const context = contextOf(subject);
+    const isSame = (each: SchemaVersion): boolean => isSameContent(each, prepared);
+    if (id === undefined) {
+      const withSameParts = state.versions(subject, true).filter((each) => hasSameParts(each, prepared));
+      const same =
+        state.withGuid(guid).find((each) => contextOf(each.subject) === context && isSame(each)) ??
+        (await this.#find(state, prepared, withSameParts));
+      return same ?? { ...prepared, guid, id: (state.highestIds.get(context) ?? 0) + 1 };
     }
-    const same = state.withGuid(guidOf(prepared)).find((each) => contextOf(each.subject) === context && isSame(each));
-    return (same ?? (await this.#find(state, prepared, true)))?.id ?? (state.highestIds.get(context) ?? 0) + 1;
+    const refuse = (what: string) =>
+      new RegistryError('OPERATION_NOT_PERMITTED', `Overwrite new schema with ${what} is not permitted.`);
+    const withId = state.withId(context, id);
+    if (!withId.every((each) => isSame(each) && (prepared.guid ?? each.guid) === each.guid)) throw refuse(`id ${id}`);
+    if (guid !== guidOf(prepared) && !state.withGuid(guid).every(isSame)) throw refuse(`GUID ${guid}`);
+    return withId[0] ?? { ...prepared, id, guid };
   }
 
   async #prepare(state: RegistryState, request: SchemaRequest, isNew: boolean): Promise<Prepared> {
     const subject = withoutAlias(state, request.subject);
-    const normalize = request.normalize || configIn(state, subject).normalize === true;
+    const config = configIn(state, subject);
+    // An import must keep the text that its id and GUID stand for.
+    const normalize = (request.normalize || config.normalize === true) && request.id === undefined;
     // Without a text, only metadata or rules are new.
     const given = request.schema.trim() === '' ? state.versions(subject).at(-1) : request;
     if (given === undefined) throw invalidSchema('it is empty');
@@ -164,49 +186,78 @@ export class SchemaRegistry {
     });
     if (normalize) references.sort((a, b) => (a.name < b.name ? -1 : 1));
     const content = { schemaType: given.schemaType, schema: given.schema, references };
-    const parsed = await this.parser.given(state, subject, content, isNew);
+    const parsed = await this.parser.given(state, subject, content, isNew && config.validateNewSchemas !== false);
     const { text } = normalize ? await this.parser.run(parsed.normalized()) : parsed;
     return { ...request, ...content, subject, normalize, parsed, schema: text };
   }
 
-  /** Metadata and rules that a request does not have come from the previous version. The config may add some. */
-  #inherit(state: RegistryState, prepared: Prepared): Prepared {
-    if (prepared.id !== undefined) return prepared;
-    const previous = state.versions(prepared.subject).at(-1);
-    const config = configIn(state, prepared.subject);
-    return {
-      ...prepared,
-      metadata: merged(config.defaultMetadata, prepared.metadata ?? previous?.metadata, config.overrideMetadata),
-      ruleSet: merged(config.defaultRuleSet, prepared.ruleSet ?? previous?.ruleSet, config.overrideRuleSet),
-    };
+  async #registered(state: RegistryState, prepared: Prepared): Promise<SchemaVersion | undefined> {
+    const { subject, id, guid, version } = prepared;
+    const versions = state.versions(subject);
+    if (id !== undefined) {
+      const isNamed = (each: SchemaVersion): boolean =>
+        each.id === id && (guid ?? each.guid) === each.guid && [undefined, LATEST, each.version].includes(version);
+      return this.#find(state, prepared, versions.filter(isNamed));
+    }
+    const candidates = version === undefined ? versions : version === LATEST ? versions.slice(-1) : [];
+    const found = await this.#find(state, prepared, candidates);
+    // What the config adds, such as a rule that encrypts fields, must not be avoided by matching an older version.
+    const isComplete = found !== undefined && hasSameParts(found, withConfig(state, found));
+    if (isComplete || version !== undefined) return isComplete ? found : undefined;
+    return this.#find(state, inherit(state, prepared), candidates);
   }
 
-  /** The newest version with this schema. Its text may differ, for instance if another registry has written it. */
-  async #find(state: RegistryState, wanted: Prepared, withDeleted: boolean): Promise<SchemaVersion | undefined> {
-    const { subject, id, version, normalize, parsed, references } = wanted;
-    const versions = state
-      .versions(subject, withDeleted)
-      .filter((each) => (id ?? each.id) === each.id && (version ?? each.version) === each.version)
-      .reverse();
-    const exact = versions.find((each) => each.schema === wanted.schema && hasSameParts(each, wanted));
+  /** The newest of some versions with this schema. Its text may differ, for instance if another registry has written it. */
+  async #find(
+    state: RegistryState,
+    wanted: Prepared,
+    versions: readonly SchemaVersion[],
+  ): Promise<SchemaVersion | undefined> {
+    const { normalize, parsed, references } = wanted;
+    const exact = versions.findLast((each) => isSameContent(each, wanted));
     if (exact !== undefined) return exact;
     const identityOf = async (schema: ParsedSchema) =>
       (normalize ? await this.parser.run(schema.normalized()) : schema).identity;
     const identity = await identityOf(parsed);
     const slices = this.#scheduler.slices().begin();
-    for (const each of versions) {
+    for (const each of versions.toReversed()) {
       if (slices.isOver) await slices.pause();
       // Java's serializers send an Avro schema with the definitions of its references.
       const mayBeResolved = references.length === 0 && each.references.length > 0;
-      if (!hasSameParts(mayBeResolved ? { ...each, references } : each, wanted)) continue;
-      // A version that another registry has accepted, and Samsa cannot parse, is not the schema that Samsa has just parsed.
-      const other = await this.parser.stored(state, each).catch(() => undefined);
+      if (!matchesParts(mayBeResolved ? { ...each, references } : each, wanted)) continue;
+      const other = await this.parser.storedIfValid(state, each);
       if (other === undefined) continue;
-      if (!mayBeResolved && (await identityOf(other)) === identity) return each;
-      if (mayBeResolved && other.resolved && (await this.parser.run(other.resolved())) === parsed.text) return each;
+      const resolved = mayBeResolved && other.resolved ? await this.parser.run(other.resolved(true)) : undefined;
+      if ((resolved ?? (await identityOf(other))) === identity) return each;
     }
     return undefined;
   }
+}
+
+/** Metadata and rules that a request does not have come from the previous version. The config may add some. */
+function inherit(state: RegistryState, prepared: Prepared): Prepared {
+  const previous = state.versions(prepared.subject).at(-1);
+  const { metadata = previous?.metadata, ruleSet = previous?.ruleSet } = prepared;
+  return withConfig(state, { ...prepared, metadata, ruleSet });
+}
+
+function withConfig<T extends SchemaContent & { readonly subject: string }>(state: RegistryState, schema: T): T {
+  const { defaultMetadata, overrideMetadata, defaultRuleSet, overrideRuleSet } = configIn(state, schema.subject);
+  return {
+    ...schema,
+    metadata: mergedMetadata(readMetadata(defaultMetadata), schema.metadata, readMetadata(overrideMetadata)),
+    ruleSet: mergedRuleSet(readRuleSet(defaultRuleSet), schema.ruleSet, readRuleSet(overrideRuleSet)),
+  };
+}
+
+/** Sets `confluent:version` if the request names a version, or if the metadata has this property already. */
+function numbered(prepared: Prepared, version: number): Prepared {
+  if (prepared.version === undefined && versionIn(prepared.metadata) === undefined) return prepared;
+  return { ...prepared, metadata: withVersion(prepared.metadata, version) };
+}
+
+function isSameContent(a: SchemaContent, b: SchemaContent): boolean {
+  return a.schema === b.schema && hasSameParts(a, b);
 }
 
 /** All but the text. */
@@ -216,18 +267,11 @@ function hasSameParts(a: SchemaContent, b: SchemaContent): boolean {
   return parts(a) === parts(b);
 }
 
-/** Merges metadata or rule sets, of which later ones win: objects by key, lists of rules by name. */
-function merged(...layers: unknown[]): JsonObject | undefined {
-  const [first, ...more] = layers.filter(isObject);
-  if (first === undefined) return undefined;
-  const out = new Map(Object.entries(first));
-  for (const [key, value] of more.flatMap((layer) => Object.entries(layer))) {
-    const before = out.get(key);
-    if (Array.isArray(before) && Array.isArray(value)) {
-      out.set(key, [
-        ...new Map([...before, ...value].map((each) => [isObject(each) ? each.name : each, each])).values(),
-      ]);
-    } else out.set(key, isObject(before) && isObject(value) ? { ...before, ...value } : (value ?? before));
-  }
-  return Object.fromEntries(out);
+/** Like `hasSameParts`, but `confluent:version` only has to agree if the request has it. */
+function matchesParts(stored: SchemaVersion, wanted: SchemaContent): boolean {
+  const [own, asked] = [versionIn(stored.metadata), versionIn(wanted.metadata)];
+  if (own === undefined && asked === undefined) return hasSameParts(stored, wanted);
+  const unnumbered = (schema: SchemaContent) => ({ ...schema, metadata: withVersion(schema.metadata, undefined) });
+  const agrees = asked === undefined || asked === (own ?? String(stored.version));
+  return agrees && hasSameParts(unnumbered(stored), unnumbered(wanted));
 }

@@ -2,30 +2,60 @@
  * Configs and modes. A scope is a subject, a context (`:.staging:`), or the default context (the empty name). What a scope does
  * not set comes from its context, then from the global context.
  */
-import { RegistryError } from './errors.ts';
-import { checkUnreferenced, permanentDeletion } from './queries.ts';
-import { isObject, type JsonObject, subjectKey, subjectRecord } from './store/records.ts';
+import { checkedMetadata, checkedRuleSet } from './contracts.ts';
+import { RegistryError, unsupported } from './errors.ts';
+import type { JsonObject } from './json-objects.ts';
+import { checkUnreferenced, permanentDeletion, subjectNotFound } from './queries.ts';
+import { type StoreRecord, subjectKey, subjectRecord } from './store/records.ts';
 import type { RegistryState } from './store/state.ts';
 import type { Decision } from './store/store.ts';
-import { contextOf, GLOBAL_CONTEXT, qualified } from './subjects.ts';
+import { contextOf, GLOBAL_CONTEXT, prefixMatcher, qualified, scopeMatcher } from './subjects.ts';
 
 const LEVELS = ['NONE', ...['BACKWARD', 'FORWARD', 'FULL'].flatMap((level) => [level, `${level}_TRANSITIVE`])];
 const MODES = ['READWRITE', 'READONLY', 'READONLY_OVERRIDE', 'IMPORT'];
 const DEFAULT_CONFIG = { compatibilityLevel: 'BACKWARD' };
 
-const isString = (value: unknown): boolean => typeof value === 'string';
-/** The settings beside the level, with the values that Samsa acts on. */
-const SETTINGS: Readonly<Record<string, (value: unknown) => boolean>> = {
-  alias: isString,
-  normalize: (value) => typeof value === 'boolean',
-  compatibilityGroup: isString,
-  defaultMetadata: isObject,
-  overrideMetadata: isObject,
-  defaultRuleSet: isObject,
-  overrideRuleSet: isObject,
-  compatibilityPolicy: (value) => value === 'STRICT',
-  validateFields: (value) => value === false,
-};
+/** Returns the value to store, or throws. */
+type Check = (value: unknown, name: string) => unknown;
+
+function ofType(type: 'string' | 'boolean'): Check {
+  return (value, name) => {
+    if (typeof value === type) return value;
+    throw new RegistryError('INVALID_REQUEST', `${name} must be a ${type}, not ${JSON.stringify(value)}`);
+  };
+}
+
+/** For a setting whose other values would have no effect. */
+function only(supported: unknown): Check {
+  return (value, name) => {
+    if (value === supported) return value;
+    throw unsupported(`${name}=${JSON.stringify(value)}`);
+  };
+}
+
+function checkedLevel(value: unknown): string {
+  const level = typeof value === 'string' ? value.toUpperCase() : '';
+  if (LEVELS.includes(level)) return level;
+  const why = `Invalid compatibility level. Valid values are ${LEVELS.join(', ')}`;
+  throw new RegistryError('INVALID_COMPATIBILITY_LEVEL', why);
+}
+
+const SETTINGS: ReadonlyMap<string, Check> = new Map(
+  Object.entries({
+    compatibilityLevel: checkedLevel,
+    alias: ofType('string'),
+    normalize: ofType('boolean'),
+    validateFields: ofType('boolean'),
+    validateNewSchemas: ofType('boolean'),
+    compatibilityGroup: ofType('string'),
+    defaultMetadata: checkedMetadata,
+    overrideMetadata: checkedMetadata,
+    defaultRuleSet: checkedRuleSet,
+    overrideRuleSet: checkedRuleSet,
+    compatibilityPolicy: only('STRICT'),
+    validateRules: only(false),
+  }),
+);
 
 /** The widest first. */
 function scopesOf(scope: string): string[] {
@@ -45,6 +75,16 @@ export function modeIn(state: RegistryState, scope: string): string {
 export function withoutAlias(state: RegistryState, subject: string): string {
   const alias = state.configs.get(subject)?.alias;
   return typeof alias === 'string' && alias !== '' ? qualified(alias, contextOf(subject)) : subject;
+}
+
+/** The aliases with a prefix, by the subject that they stand for. */
+export function aliasesBySubject(state: RegistryState, prefix: string): Map<string, string[]> {
+  const aliases = new Map<string, string[]>();
+  for (const name of [...state.configs.keys()].filter(prefixMatcher(prefix)).sort()) {
+    const subject = withoutAlias(state, name);
+    if (subject !== name) aliases.set(subject, [...(aliases.get(subject) ?? []), name]);
+  }
+  return aliases;
 }
 
 export function checkWritable(state: RegistryState, scope: string): void {
@@ -69,41 +109,43 @@ export function modeOf(state: RegistryState, scope: string, isInherited: boolean
   throw new RegistryError('NO_SUBJECT_MODE', `Subject '${scope}' does not have subject-level mode configured`);
 }
 
-/** Changes the settings that the request has, and keeps the others. */
+/** Changes the settings that the request has, removes those that are null, and keeps the others. The result is all of them. */
 export function updateConfig(state: RegistryState, scope: string, request: JsonObject): Decision<JsonObject> {
-  const changes: Record<string, unknown> = {};
-  for (const [name, isValid] of Object.entries(SETTINGS)) {
-    const value = request[name] ?? undefined;
-    if (value === undefined) continue;
-    if (!isValid(value)) throw new RegistryError('INVALID_REQUEST', `${name} cannot be ${JSON.stringify(value)}`);
-    changes[name] = value;
-  }
-  const given = request.compatibility ?? undefined;
-  const level = typeof given === 'string' ? given.toUpperCase() : '';
-  if (given !== undefined && !LEVELS.includes(level)) {
-    throw new RegistryError(
-      'INVALID_COMPATIBILITY_LEVEL',
-      `Invalid compatibility level. Valid values are ${LEVELS.join(', ')}`,
-    );
+  // Requests name the level `compatibility`, but tools also send back what they have read.
+  const { compatibility, ...others } = request;
+  const changes = compatibility === undefined ? others : { ...others, compatibilityLevel: compatibility };
+  const config = new Map(Object.entries(state.configs.get(scope) ?? {}));
+  for (const [name, value] of Object.entries(changes)) {
+    const check = SETTINGS.get(name);
+    if (value === null) config.delete(name);
+    else if (check === undefined) throw unsupported(`The setting ${name}`);
+    else config.set(name, check(value, name));
   }
   checkWritable(state, scope);
-  const config = { ...state.configs.get(scope), ...changes, ...(given !== undefined && { compatibilityLevel: level }) };
-  return {
-    records: [subjectRecord('CONFIG', scope, config)],
-    result: { ...changes, compatibility: level || undefined },
-  };
+  const stored = Object.fromEntries(config);
+  const { compatibilityLevel, ...rest } = stored;
+  return { records: [subjectRecord('CONFIG', scope, stored)], result: { ...rest, compatibility: compatibilityLevel } };
 }
 
 /** The result is the config that was deleted. */
 export function deleteConfig(state: RegistryState, scope: string): Decision<JsonObject> {
   const isSet = state.configs.has(scope);
-  if (!isSet && scope !== '') throw new RegistryError('SUBJECT_NOT_FOUND', `Subject '${scope}' not found.`);
+  if (!isSet && scope !== '') throw subjectNotFound(scope);
   checkWritable(state, scope);
   return { records: isSet ? state.tombstones(subjectKey('CONFIG', scope)) : [], result: configOf(state, scope, false) };
 }
 
-/** Without `isForced`, an import needs a scope without schemas, and deletes its soft-deleted ones permanently. */
-export function updateMode(state: RegistryState, scope: string, given: unknown, isForced: boolean): Decision<string> {
+/**
+ * Without `isForced`, an import needs a scope without schemas, and deletes its soft-deleted ones permanently.
+ * @param given undefined or null removes the mode
+ */
+export function updateMode(
+  state: RegistryState,
+  scope: string,
+  given: unknown,
+  isForced: boolean,
+): Decision<string | undefined> {
+  if (given === undefined || given === null) return { records: modeDeletion(state, [scope]), result: undefined };
   const mode = typeof given === 'string' ? given.toUpperCase() : '';
   if (!MODES.includes(mode))
     throw new RegistryError('INVALID_MODE', `Invalid mode. Valid values are ${MODES.join(', ')}`);
@@ -116,9 +158,14 @@ export function updateMode(state: RegistryState, scope: string, given: unknown, 
   return { records: [...permanentDeletion(state, versions), subjectRecord('MODE', scope, { mode })], result: mode };
 }
 
-export function deleteMode(state: RegistryState, scope: string): Decision<string> {
-  const mode = state.modes.get(scope);
-  if (mode !== undefined) return { records: state.tombstones(subjectKey('MODE', scope)), result: mode };
-  if (scope === '') return { records: [], result: modeIn(state, scope) };
-  throw new RegistryError('SUBJECT_NOT_FOUND', `Subject '${scope}' not found.`);
+/** @param isRecursive also deletes the modes of a context's subjects */
+export function deleteMode(state: RegistryState, scope: string, isRecursive: boolean): Decision<string | undefined> {
+  const mode = scope === '' ? modeIn(state, scope) : state.modes.get(scope);
+  if (mode === undefined && !isRecursive) throw subjectNotFound(scope);
+  const scopes = isRecursive ? [...state.modes.keys()].filter(scopeMatcher(scope)) : [scope];
+  return { records: modeDeletion(state, scopes), result: mode };
+}
+
+function modeDeletion(state: RegistryState, scopes: readonly string[]): StoreRecord[] {
+  return scopes.filter((each) => state.modes.has(each)).flatMap((each) => state.tombstones(subjectKey('MODE', each)));
 }

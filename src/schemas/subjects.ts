@@ -35,6 +35,11 @@ export function prefixMatcher(prefix: string): (subject: string) => boolean {
   };
 }
 
+/** Whether a subject is the scope itself, or belongs to the context that the scope names. */
+export function scopeMatcher(scope: string): (subject: string) => boolean {
+  return scope === qualified('', contextOf(scope)) ? prefixMatcher(scope) : (subject) => subject === scope;
+}
+
 /** Throws INVALID_SUBJECT unless schemas can be registered under this name. */
 export function checkSubject(subject: string): void {
   const { context, name } = splitSubject(subject);

@@ -26,7 +26,12 @@ describe('subjects', () => {
     expect(await answer('GET /subjects/a/versions/latest')).toMatchObject({ subject: 'a', version: 2, id: 2, ...V2 });
     expect(await answer('GET /subjects/a/versions/1/schema')).toEqual(JSON.parse(V1.schema));
     expect(await answer('POST /subjects/a', V1)).toMatchObject({ subject: 'a', version: 1, id: 1 });
-    expect(await answer('GET /schemas/ids/2')).toEqual({ ...V2, guid: expect.any(String) });
+    expect(await answer('GET /schemas/ids/2')).toEqual({
+      ...V2,
+      guid: expect.any(String),
+      ts: expect.any(Number),
+      deleted: false,
+    });
     expect(await answer('GET /schemas/ids/2/versions')).toEqual([
       { subject: 'a', version: 2 },
       { subject: 'b/c', version: 1 },
@@ -48,8 +53,8 @@ describe('subjects', () => {
     ['GET /schemas/ids/2', undefined, 40_403],
     ['POST /subjects/b', V1, 40_401],
     ['POST /subjects/a', V2, 40_403],
-    ['POST /subjects/a/versions', avro(['id', 'note']), 409],
-    ['POST /subjects/a/versions', jsonSchema({}), 409],
+    ['POST /subjects/a/versions', avro(['id', 'note']), 40_901],
+    ['POST /subjects/a/versions', jsonSchema({}), 40_901],
     ['POST /subjects/b/versions', { schema: '{' }, 42_201],
     ['POST /subjects/b/versions', {}, 42_201],
     ['POST /subjects/b/versions', { ...V1, schemaType: 'XML' }, 42_201],
@@ -224,7 +229,7 @@ describe('modes and contexts', () => {
     expect(await answer('GET /schemas/ids/1')).toMatchObject(V1);
     await answer('PUT /config/:.test:', { compatibility: 'NONE' });
     expect(await register(':.test:b', avro(['other']))).toMatchObject({ id: 2 });
-    expect(await code('POST /subjects/a/versions', avro(['other']))).toBe(409);
+    expect(await code('POST /subjects/a/versions', avro(['other']))).toBe(40_901);
     expect(await code('DELETE /contexts/.test')).toBe(42_211);
   });
 });

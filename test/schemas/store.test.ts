@@ -104,7 +104,8 @@ describe('the topic', () => {
       else await ask(`POST ${subject}/versions`, avro([optional(`f${below(5)}`)]));
     }
     const seen = async () => [
-      (await ask('GET /schemas?deleted=true')).body,
+      // `load` gives the records new timestamps.
+      (await ask('GET /schemas?deleted=true&subjectPrefix=:*:')).body.map((each: object) => ({ ...each, ts: 0 })),
       (await ask('POST /subjects/z/versions', V1)).body,
     ];
     const records = await recordsOf();

@@ -2,18 +2,14 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { Cluster } from '../../client/cluster.ts';
-import { RegistryError } from '../../schemas/errors.ts';
+import { checkedMetadata, checkedRuleSet } from '../../schemas/contracts.ts';
+import { RegistryError, unsupported } from '../../schemas/errors.ts';
+import { isObject, type JsonObject } from '../../schemas/json-objects.ts';
+import { LATEST } from '../../schemas/queries.ts';
 import type { SchemaRegistry, SchemaRequest } from '../../schemas/registry.ts';
 import { withoutAlias } from '../../schemas/settings.ts';
-import {
-  isInteger,
-  isObject,
-  isReference,
-  type JsonObject,
-  type SchemaVersion,
-  shownContent,
-} from '../../schemas/store/records.ts';
-import type { RegistryState } from '../../schemas/store/state.ts';
+import { isGuid, isInteger, isReference, type SchemaVersion, shownContent } from '../../schemas/store/records.ts';
+import { type RegistryState, referredSubject } from '../../schemas/store/state.ts';
 import type { Decision } from '../../schemas/store/store.ts';
 import { qualified } from '../../schemas/subjects.ts';
 import type { HttpContext } from '../context.ts';
@@ -24,6 +20,10 @@ type Request = FastifyRequest<{
   Params: Partial<Record<string, string>>;
   Querystring: Partial<Record<string, string | string[]>>;
 }>;
+
+/** Parameters and members of requests for features that Samsa does not have. Ignoring them would give a wrong result. */
+const UNSUPPORTED_QUERIES = ['findTags', 'resourceType', 'associationType', 'lifecycle'];
+const UNSUPPORTED_MEMBERS = ['schemaTagsToAdd', 'schemaTagsToRemove', 'propagateSchemaTags'];
 
 /** Answers with this text instead of JSON. */
 export class PlainText {
@@ -51,13 +51,15 @@ export class Routes {
   add(route: string, answer: (call: Call) => unknown): void {
     const [method = '', path = ''] = route.split(' ');
     // Some clients end their paths with a slash.
-    const paths = path === '/' || path.includes(':') ? [path] : [path, `${path}/`];
-    const inContext = /^\/(contexts|$)/.test(path) ? [] : paths.map((each) => `/contexts/:context${each}`);
+    const paths = path === '/' ? [path] : [path, `${path}/`];
+    const inContext = /^\/(contexts\/|$)/.test(path) ? [] : paths.map((each) => `/contexts/:context${each}`);
     for (const url of [...paths, ...inContext]) {
       this.#app.route<{ Params: Request['params']; Querystring: Request['query'] }>({
         method,
         url,
         handler: async (request, reply) => {
+          const refused = UNSUPPORTED_QUERIES.find((name) => request.query[name]);
+          if (refused !== undefined) throw unsupported(`The parameter ${refused}`);
           const result = await answer(new Call(request, this.#context, this.#registry));
           if (result === undefined) return reply.status(204).send();
           // As bytes, or Fastify would add a charset to the type.
@@ -149,6 +151,8 @@ export class Call {
 
   get schemaRequest(): SchemaRequest {
     const body = this.body;
+    const refused = UNSUPPORTED_MEMBERS.find((name) => [body[name]].flat().some(Boolean));
+    if (refused !== undefined) throw unsupported(refused);
     const given = <T>(name: string, is: (value: unknown) => value is T, what: string): T | undefined => {
       const value = body[name] ?? undefined;
       if (value === undefined || is(value)) return value;
@@ -167,11 +171,13 @@ export class Call {
       schemaType: given('schemaType', isString, 'a string') || 'AVRO',
       schema: given('schema', isString, 'a string with the text of the schema') ?? '',
       references: (list ?? []).map((each) => ({ name: each.name, subject: each.subject, version: each.version })),
-      metadata: given('metadata', isObject, 'an object'),
-      ruleSet: given('ruleSet', isObject, 'an object'),
+      metadata: checkedMetadata(body.metadata ?? undefined),
+      ruleSet: checkedRuleSet(body.ruleSet ?? undefined),
       // Clients that have no id send -1 or 0.
       id: id > 0 ? id : undefined,
-      version: version > 0 ? version : undefined,
+      guid: id > 0 && body.guid !== '' ? given('guid', isGuid, 'a UUID')?.toLowerCase() : undefined,
+      version: version > 0 || version === LATEST ? version : undefined,
+      force: this.flag('force'),
       normalize: this.flag('normalize'),
     };
   }
@@ -190,20 +196,28 @@ export class Call {
     return this.registry.store.change(this.cluster, decide);
   }
 
-  /** A version as in answers, with its text in the `format` of the query. */
+  /** A version as in responses, in the `format` and the `referenceFormat` of the query. */
   async shown(state: RegistryState, stored: SchemaVersion) {
+    const isQualified = this.query('referenceFormat') === 'qualified';
+    const references = stored.references.map((each) =>
+      isQualified ? { ...each, subject: referredSubject(each, stored.subject) } : each,
+    );
+    return shownVersion({ ...stored, references, schema: await this.#formatted(state, stored) });
+  }
+
+  async #formatted(state: RegistryState, stored: SchemaVersion): Promise<string> {
+    const { parser } = this.registry;
     const format = this.query('format');
-    const parsed =
-      format === 'serialized' || format === 'resolved' ? await this.registry.parser.stored(state, stored) : undefined;
-    if (format === 'serialized' && parsed?.serialized) return shownVersion({ ...stored, schema: parsed.serialized() });
-    if (format !== 'resolved' || !parsed?.resolved) return shownVersion(stored);
-    return shownVersion({ ...stored, schema: await this.registry.parser.run(parsed.resolved()) });
+    if (format !== 'serialized' && format !== 'resolved') return stored.schema;
+    const parsed = await parser.stored(state, stored);
+    if (format === 'serialized') return parsed.serialized?.() ?? stored.schema;
+    return parsed.resolved ? parser.run(parsed.resolved(false)) : stored.schema;
   }
 }
 
 export function shownVersion(stored: SchemaVersion) {
-  const { subject, version, id, guid, deleted } = stored;
-  return { subject, version, id, guid, ...shownContent(stored), deleted: deleted || undefined };
+  const { subject, version, id, guid, timestampMs, deleted } = stored;
+  return { subject, version, id, guid, ...shownContent(stored), ts: timestampMs, deleted };
 }
 
 export function readOnly(): RegistryError {

@@ -1,21 +1,18 @@
 /** `/schemas` and `/contexts`. */
+import { rulesOf } from '../../schemas/contracts.ts';
 import { deleteContext } from '../../schemas/deletions.ts';
 import { RegistryError } from '../../schemas/errors.ts';
 import { SCHEMA_TYPES } from '../../schemas/parser.ts';
 import { versionsWithId } from '../../schemas/queries.ts';
+import { aliasesBySubject } from '../../schemas/settings.ts';
 import type { SchemaVersion } from '../../schemas/store/records.ts';
 import type { RegistryState } from '../../schemas/store/state.ts';
-import { contextOf, DEFAULT_CONTEXT } from '../../schemas/subjects.ts';
+import { contextOf, DEFAULT_CONTEXT, prefixMatcher, splitSubject } from '../../schemas/subjects.ts';
 import { type Call, PlainText, type Routes, shownVersion } from './call.ts';
-import { subjectsOf } from './subjects.ts';
+import { prefixOf } from './subjects.ts';
 
 export function schemaRoutes(routes: Routes): void {
-  routes.add('GET /schemas', async (call) => {
-    const state = await call.read();
-    const versionsOf = (subject: string) =>
-      state.versions(subject, call.flag('deleted')).slice(call.flag('latestOnly') ? -1 : 0);
-    return call.page(subjectsOf(call, state).flatMap(versionsOf)).map(shownVersion);
-  });
+  routes.add('GET /schemas', listSchemas);
   routes.add('GET /schemas/types', () => SCHEMA_TYPES);
   routes.add('GET /schemas/ids/:id', schemaOf);
   routes.add('GET /schemas/ids/:id/schema', async (call) => new PlainText((await schemaOf(call)).schema));
@@ -37,6 +34,21 @@ export function schemaRoutes(routes: Routes): void {
   routes.add('DELETE /contexts/:context', (call) => call.change((state) => deleteContext(state, call.context)));
 }
 
+/** Unlike `/subjects`, it covers only the default context unless the prefix names others. */
+async function listSchemas(call: Call) {
+  const state = await call.read();
+  const prefix = prefixOf(call, '');
+  const hasPrefix = prefixMatcher(prefix);
+  const aliases = call.flag('aliases') ? aliasesBySubject(state, prefix) : undefined;
+  const ruleType = call.query('ruleType');
+  const versions = state
+    .subjects()
+    .filter((subject) => hasPrefix(subject) || aliases?.has(subject))
+    .flatMap((subject) => state.versions(subject, call.flag('deleted')).slice(call.flag('latestOnly') ? -1 : 0))
+    .filter(({ ruleSet }) => !ruleType || rulesOf(ruleSet).some(({ type }) => type === ruleType));
+  return call.page(versions).map((each) => ({ ...shownVersion(each), aliases: aliases?.get(each.subject) }));
+}
+
 /** The versions with the id or the GUID in the path. */
 function matching(call: Call, state: RegistryState): SchemaVersion[] {
   if (call.param('guid') !== '') return state.withGuid(call.param('guid'));
@@ -52,10 +64,16 @@ function found(call: Call, state: RegistryState): SchemaVersion[] {
 async function schemaOf(call: Call) {
   // An id never changes its meaning, so consumers can go on while `_schemas` has no leader.
   const state = await call.read((older) => matching(call, older).length > 0);
-  const stored = found(call, state)[0]!;
-  const { guid, schemaType, references, metadata, ruleSet, schema } = await call.shown(state, stored);
+  const all = found(call, state);
+  const subject = call.query('subject');
+  const named = all.filter((each) => splitSubject(each.subject).name === splitSubject(subject ?? '').name);
+  const candidates = named.length > 0 ? named : all;
+  const stored = candidates.findLast(({ deleted }) => !deleted) ?? candidates[0]!;
+  const { id: _id, ...shown } = await call.shown(state, stored);
   const maxId = call.flag('fetchMaxId') ? state.highestIds.get(contextOf(stored.subject)) : undefined;
-  return { guid, schemaType, references, metadata, ruleSet, schema, maxId };
+  // An id may belong to several subjects, so Confluent's registry names one only if the request does.
+  const isNamed = subject !== undefined || call.hasContext;
+  return { ...shown, ...(!isNamed && { subject: undefined, version: undefined }), maxId };
 }
 
 async function usesOf(call: Call): Promise<SchemaVersion[]> {

@@ -1,4 +1,6 @@
 /** `/config` and `/mode`, of a context or of a subject. */
+import { unsupported } from '../../schemas/errors.ts';
+import type { JsonObject } from '../../schemas/json-objects.ts';
 import { configOf, deleteConfig, deleteMode, modeOf, updateConfig, updateMode } from '../../schemas/settings.ts';
 import type { Routes } from './call.ts';
 
@@ -13,10 +15,17 @@ export function settingRoutes(routes: Routes): void {
       mode: modeOf(await call.read(), call.scope, path === '' || call.flag('defaultToGlobal')),
     }));
     routes.add(`PUT /mode${path}`, async (call) => ({
-      mode: await call.change((state) => updateMode(state, call.scope, call.body.mode, call.flag('force'))),
+      mode: await call.change((state) => updateMode(state, call.scope, modeIn(call.body), call.flag('force'))),
     }));
     routes.add(`DELETE /mode${path}`, async (call) => ({
-      mode: await call.change((state) => deleteMode(state, call.scope)),
+      mode: await call.change((state) => deleteMode(state, call.scope, call.flag('recursive'))),
     }));
   }
+}
+
+/** A body without a mode removes it, so a misspelled name must not pass. */
+function modeIn({ mode, ...others }: JsonObject): unknown {
+  const [other] = Object.keys(others);
+  if (other !== undefined) throw unsupported(`The setting ${other}`);
+  return mode;
 }

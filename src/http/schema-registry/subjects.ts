@@ -1,8 +1,8 @@
 /** `/subjects` and `/compatibility`. */
 import { deleteSubject, deleteVersion } from '../../schemas/deletions.ts';
 import { RegistryError } from '../../schemas/errors.ts';
-import { parseVersion, versionOf, versionsOf } from '../../schemas/queries.ts';
-import { isObject, type SchemaVersion } from '../../schemas/store/records.ts';
+import { inAllContexts, LATEST, parseVersion, versionOf, versionsOf } from '../../schemas/queries.ts';
+import type { SchemaVersion } from '../../schemas/store/records.ts';
 import type { RegistryState } from '../../schemas/store/state.ts';
 import { prefixMatcher } from '../../schemas/subjects.ts';
 import { type Call, PlainText, type Routes, readOnly, shownVersion } from './call.ts';
@@ -24,10 +24,9 @@ export function subjectRoutes(routes: Routes): void {
   routes.add('GET /subjects/:subject/metadata', async (call) => {
     const state = await call.read();
     const [keys, values] = [call.queries('key'), call.queries('value')];
-    const found = versionsOf(state, call.subjectIn(state), call.flag('deleted')).findLast(({ metadata }) => {
-      const properties = isObject(metadata?.properties) ? metadata.properties : {};
-      return keys.every((key, at) => properties[key] === values[at]);
-    });
+    const found = versionsOf(state, call.subjectIn(state), call.flag('deleted')).findLast(({ metadata }) =>
+      keys.every((key, at) => metadata?.properties?.[key] === values[at]),
+    );
     if (found === undefined) throw new RegistryError('SCHEMA_NOT_FOUND', 'Schema not found');
     return call.shown(state, found);
   });
@@ -67,28 +66,40 @@ function versionRoutes(routes: Routes): void {
 }
 
 /** The subjects with the query's prefix. Without one, those of all contexts. */
-export function subjectsOf(call: Call, state: RegistryState): string[] {
-  const prefix = call.query('subjectPrefix') ?? (call.hasContext ? '' : ':*:');
-  return state.subjects().filter(prefixMatcher(call.qualified(prefix)));
+function subjectsOf(call: Call, state: RegistryState): string[] {
+  return state.subjects().filter(prefixMatcher(prefixOf(call, ':*:')));
+}
+
+/** @param fallback for a request without a prefix or a context */
+export function prefixOf(call: Call, fallback: string): string {
+  return call.qualified(call.query('subjectPrefix') ?? (call.hasContext ? '' : fallback));
 }
 
 async function register(call: Call) {
   const { registry, schemaRequest } = call;
   const stored = call.isReadOnly
-    ? await registry.lookUp(await call.read(), schemaRequest, false).catch((failure: unknown) => {
-        throw failure instanceof RegistryError && failure.code.endsWith('NOT_FOUND') ? readOnly() : failure;
-      })
+    ? await registry.registered(await call.read(), schemaRequest)
     : await registry.register(call.cluster, schemaRequest);
+  if (stored === undefined) throw readOnly();
   return call.query('format') === undefined ? shownVersion(stored) : call.shown(await call.read(), stored);
 }
 
 async function versionIn(call: Call, withDeleted = call.flag('deleted')): Promise<[RegistryState, SchemaVersion]> {
   const version = parseVersion(call.param('version'));
   const state = await call.read();
-  return [state, versionOf(state, call.subjectIn(state), version, withDeleted)];
+  const own = call.subjectIn(state);
+  const hasIt = (subject: string): boolean =>
+    state.versions(subject, withDeleted).some((each) => version === LATEST || each.version === version);
+  return [state, versionOf(state, inAllContexts(state, own).find(hasIt) ?? own, version, withDeleted)];
 }
 
 async function compatibility(call: Call, version?: number) {
-  const messages = await call.registry.check(await call.read(), call.schemaRequest, version);
-  return { is_compatible: messages.length === 0, messages: call.flag('verbose') ? messages : undefined };
+  const isVerbose = call.flag('verbose');
+  const messages = await call.registry
+    .check(await call.read(), call.schemaRequest, version)
+    .catch((failure: unknown) => {
+      if (isVerbose && failure instanceof RegistryError && failure.code === 'INVALID_SCHEMA') return [failure.message];
+      throw failure;
+    });
+  return { is_compatible: messages.length === 0, messages: isVerbose ? messages : undefined };
 }

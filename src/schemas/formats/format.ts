@@ -20,6 +20,8 @@ export interface ParsedSchema {
   readonly identity: string;
   /** The text to store if `normalize` is set, and its identity: also equal if only an order without meaning differs. */
   normalized(): Steps<{ readonly text: string; readonly identity: string }>;
+  /** Of the top-level record, object or messages. */
+  fieldNames(): readonly string[];
   /** Empty if this schema can read all data of `writer`, which must be of the same format. */
   problemsReading(writer: ParsedSchema, budget: Budget): Steps<readonly Incompatibility[]>;
   /** Converts the bytes after the schema's id to JSON text. Throws if they do not fit, or if the text would be too long. */
@@ -32,8 +34,13 @@ export interface ParsedSchema {
   encode(value: unknown, message?: string, text?: string): Buffer;
   /** Protobuf's message in bytes that `decode` accepts. */
   messageIn?(bytes: Buffer): string;
-  /** Avro's text with the definitions of referenced types. */
-  resolved?(): Steps<string>;
+  /**
+   * Avro's text with the definitions of referenced types.
+   * @param isNormalized makes it the `identity` of a schema with that text
+   */
+  resolved?(isNormalized: boolean): Steps<string>;
+  /** Avro's invalid names and defaults, for which only a new schema is refused. */
+  flaws?(): Steps<string[]>;
   /** Protobuf's `FileDescriptorProto` in base64. */
   serialized?(): string;
 }
@@ -44,6 +51,8 @@ export interface Source {
   readonly references: readonly { readonly name: string; readonly text: string }[];
   /** Stored schemas are checked less strictly, since another registry may have accepted them. */
   readonly isNew: boolean;
+  /** The `flaws` that a new schema may have. */
+  readonly tolerated?: ReadonlySet<string>;
 }
 
 /** Throws INVALID_SCHEMA. */

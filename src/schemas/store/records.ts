@@ -1,7 +1,7 @@
 /** The records of `_schemas`, in the format of Confluent's Schema Registry. Keys and values are JSON. */
 import { createHash } from 'node:crypto';
-
-export type JsonObject = Readonly<Record<string, unknown>>;
+import { digestParts, type Metadata, type RuleSet, readMetadata, readRuleSet } from '../contracts.ts';
+import { isObject, type JsonObject } from '../json-objects.ts';
 
 export interface Reference {
   /** What the schema calls it: an Avro type, a URL of a JSON Schema, or the path of a Protobuf import. */
@@ -15,9 +15,8 @@ export interface SchemaContent {
   readonly schemaType: string;
   readonly schema: string;
   readonly references: readonly Reference[];
-  /** Clients interpret these two. */
-  readonly metadata?: JsonObject | undefined;
-  readonly ruleSet?: JsonObject | undefined;
+  readonly metadata?: Metadata | undefined;
+  readonly ruleSet?: RuleSet | undefined;
 }
 
 /** A version of a subject. */
@@ -27,6 +26,8 @@ export interface SchemaVersion extends SchemaContent {
   readonly id: number;
   readonly guid: string;
   readonly deleted: boolean;
+  /** Of its record. Unknown until the record has been read. */
+  readonly timestampMs?: number | undefined;
 }
 
 /** A null value deletes the key. */
@@ -50,8 +51,11 @@ export function contextKey(context: string): string {
 }
 
 export function schemaRecord(stored: SchemaVersion): StoreRecord {
-  const { subject, version, id, deleted } = stored;
-  return { key: schemaKey(stored), value: JSON.stringify({ subject, version, id, ...shownContent(stored), deleted }) };
+  const { subject, version, id, guid, deleted } = stored;
+  // Confluent's registry computes the GUID from the content, unless the record has this digest.
+  const md5 = guid === guidOf(stored) ? undefined : Buffer.from(guid.replaceAll('-', ''), 'hex').toString('base64');
+  const value = { subject, version, id, md5, ...shownContent(stored), deleted };
+  return { key: schemaKey(stored), value: JSON.stringify(value) };
 }
 
 export function subjectRecord(keytype: Parameters<typeof subjectKey>[0], subject: string, value: object): StoreRecord {
@@ -84,7 +88,7 @@ export function shownContent({ schemaType, references, metadata, ruleSet, schema
   };
 }
 
-/** An MD5 digest as a UUID. Without metadata and rules it is the one that Confluent's registry computes. */
+/** An MD5 digest as a UUID, the same as in Confluent's registry. */
 export function guidOf({ schema, references, metadata, ruleSet }: SchemaContent): string {
   const digest = createHash('md5').update(schema);
   for (const { name, subject, version } of references) {
@@ -92,8 +96,11 @@ export function guidOf({ schema, references, metadata, ruleSet }: SchemaContent)
     number.writeInt32BE(version | 0);
     digest.update(name).update(subject).update(number);
   }
-  if (metadata !== undefined || ruleSet !== undefined) digest.update(sortedJson([metadata, ruleSet]));
-  return formatGuid(digest.digest());
+  return formatGuid(digest.update(digestParts(metadata, ruleSet)).digest());
+}
+
+export function isGuid(value: unknown): value is string {
+  return typeof value === 'string' && /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i.test(value);
 }
 
 export function formatGuid(bytes: Buffer): string {
@@ -105,10 +112,6 @@ export function sortedJson(value: unknown): string {
   return JSON.stringify(value, (_key, each: unknown) =>
     isObject(each) ? Object.fromEntries(Object.entries(each).sort(([a], [b]) => (a < b ? -1 : 1))) : each,
   );
-}
-
-export function isObject(value: unknown): value is JsonObject {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
 export function isInteger(value: unknown): value is number {
@@ -123,7 +126,7 @@ export function isReference(value: unknown): value is Reference {
 
 /** Undefined if the value of a SCHEMA record lacks something. */
 export function readSchemaValue(subject: string, version: number, value: JsonObject): SchemaVersion | undefined {
-  const { id, schema, schemaType, metadata, ruleSet, guid, deleted } = value;
+  const { id, schema, schemaType, metadata, ruleSet, guid, md5, deleted } = value;
   const references = value.references ?? [];
   if (!isInteger(id) || typeof schema !== 'string') return undefined;
   if (!Array.isArray(references) || !references.every(isReference)) return undefined;
@@ -131,9 +134,10 @@ export function readSchemaValue(subject: string, version: number, value: JsonObj
     schemaType: typeof schemaType === 'string' ? schemaType : 'AVRO',
     schema,
     references: references.map((each) => ({ name: each.name, subject: each.subject, version: each.version })),
-    metadata: isObject(metadata) ? metadata : undefined,
-    ruleSet: isObject(ruleSet) ? ruleSet : undefined,
+    metadata: readMetadata(metadata),
+    ruleSet: readRuleSet(ruleSet),
   };
-  const known = typeof guid === 'string' ? guid : guidOf(content);
+  const digest = typeof md5 === 'string' ? formatGuid(Buffer.from(md5, 'base64')) : undefined;
+  const known = [guid, digest].find(isGuid)?.toLowerCase() ?? guidOf(content);
   return { ...content, subject, version, id, guid: known, deleted: deleted === true };
 }

@@ -1,10 +1,9 @@
 /** The content of `_schemas` in memory. It changes only in `apply`, so every broker has the same at the same offset. */
-import { contextOf, DEFAULT_CONTEXT, prefixMatcher, qualified } from '../subjects.ts';
+import { isObject, type JsonObject } from '../json-objects.ts';
+import { contextOf, DEFAULT_CONTEXT, qualified, scopeMatcher } from '../subjects.ts';
 import {
   contextKey,
   isInteger,
-  isObject,
-  type JsonObject,
   type Reference,
   readSchemaValue,
   type SchemaVersion,
@@ -63,26 +62,26 @@ export class RegistryState {
   }
 
   /** Skips records that it does not understand, as other registries do. */
-  apply({ key: keyText, value: valueText }: StoreRecord): void {
+  apply({ key: keyText, value: valueText }: StoreRecord, timestampMs: number): void {
     const key = parseObject(keyText);
     // Karapace deletes with an empty value.
     const value = valueText === null || valueText === '' ? null : parseObject(valueText);
     if (key === undefined || value === undefined) return;
-    const ours = this.#apply(key, value);
+    const ours = this.#apply(key, value, timestampMs);
     if (ours === undefined || ours === keyText) return;
     if (value === null) this.#spellings.delete(ours, keyText);
     else this.#spellings.add(ours, keyText);
   }
 
   /** Returns our spelling of keys that can be deleted. */
-  #apply(key: JsonObject, value: JsonObject | null): string | undefined {
+  #apply(key: JsonObject, value: JsonObject | null, timestampMs: number): string | undefined {
     const subject = typeof key.subject === 'string' ? qualified(key.subject) : '';
     switch (key.keytype) {
       case 'SCHEMA': {
         if (!isInteger(key.version)) return undefined;
         const stored = value && readSchemaValue(subject, key.version, value);
         if (stored === null) this.#remove(subject, key.version);
-        else if (stored !== undefined) this.#put(stored);
+        else if (stored !== undefined) this.#put({ ...stored, timestampMs });
         return schemaKey({ subject, version: key.version });
       }
       case 'CONFIG':
@@ -126,8 +125,7 @@ export class RegistryState {
 
   /** @param scope a subject, or the name of a context as in `configs` */
   subjectsIn(scope: string): string[] {
-    const isContext = scope === qualified('', contextOf(scope));
-    return this.subjects().filter(isContext ? prefixMatcher(scope) : (subject) => subject === scope);
+    return this.subjects().filter(scopeMatcher(scope));
   }
 
   #put(stored: SchemaVersion): void {

@@ -156,8 +156,8 @@ export class SchemaStore {
     // Another caller was faster.
     if (copy.offset !== offset) return true;
     if (!allowsGaps && messages.length !== nextOffset - offset) return false;
-    for (const { key, value } of messages) {
-      if (key !== null) copy.state.apply({ key: key.toString(), value: value?.toString() ?? null });
+    for (const { key, value, timestamp } of messages) {
+      if (key !== null) copy.state.apply({ key: key.toString(), value: value?.toString() ?? null }, timestamp);
     }
     copy.offset = nextOffset;
     return true;

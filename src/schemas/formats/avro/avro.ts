@@ -1,3 +1,4 @@
+import { invalidSchema } from '../../errors.ts';
 import { Budget, type Incompatibility, type ParsedSchema, type Source, type Steps } from '../format.ts';
 import { parseJson, printJson } from '../json-tree.ts';
 import { CanonicalWriter } from './canonical.ts';
@@ -6,18 +7,22 @@ import { decodeAvro } from './decode.ts';
 import { encodeAvro } from './encode.ts';
 import { type AvroType, type NamedType, TypeReader } from './types.ts';
 
-export function* parseAvro({ text, references, isNew }: Source): Steps<ParsedSchema> {
+export function* parseAvro({ text, references, isNew, tolerated }: Source): Steps<ParsedSchema> {
   const budget = new Budget();
-  const earlier = new TypeReader(budget, false);
+  const reader = new TypeReader(budget);
   // The same schema may be referenced under several names.
   for (const each of new Set(references.map((reference) => reference.text))) {
-    yield* earlier.read(yield* parseJson(each, budget));
+    yield* reader.read(yield* parseJson(each, budget));
   }
-  const reader = new TypeReader(budget, isNew);
-  for (const [name, type] of earlier.named) reader.named.set(name, type);
+  const referenced = [...reader.named.values()];
   const type = yield* reader.read(yield* parseJson(text, budget));
-  const referenced = [...earlier.named.values()];
-  return new AvroSchema(type, referenced, yield* canonical(type, referenced, false));
+  const schema = new AvroSchema(type, [...reader.named.values()].slice(referenced.length), {
+    text: yield* canonical(type, referenced, false),
+    identity: yield* canonical(type, referenced, true),
+  });
+  const flaw = isNew ? (yield* schema.flaws()).find((each) => tolerated?.has(each) !== true) : undefined;
+  if (flaw !== undefined) throw invalidSchema(`${flaw}; the setting validateNewSchemas=false allows this`);
+  return schema;
 }
 
 function* canonical(type: AvroType, referenced: readonly NamedType[], isNormalized: boolean): Steps<string> {
@@ -29,22 +34,31 @@ class AvroSchema implements ParsedSchema {
   readonly text: string;
   readonly identity: string;
   readonly #type: AvroType;
-  readonly #referenced: readonly NamedType[];
+  /** The named types that are not from references. */
+  readonly #own: readonly NamedType[];
 
-  constructor(type: AvroType, referenced: readonly NamedType[], text: string) {
+  constructor(type: AvroType, own: readonly NamedType[], { text, identity }: Pick<ParsedSchema, 'text' | 'identity'>) {
     this.text = text;
-    this.identity = text;
+    this.identity = identity;
     this.#type = type;
-    this.#referenced = referenced;
+    this.#own = own;
   }
 
   *normalized() {
-    const text = yield* canonical(this.#type, this.#referenced, true);
-    return { text, identity: text };
+    yield;
+    return { text: this.identity, identity: this.identity };
   }
 
-  resolved(): Steps<string> {
-    return canonical(this.#type, [], false);
+  resolved(isNormalized: boolean): Steps<string> {
+    return canonical(this.#type, [], isNormalized);
+  }
+
+  flaws(): Steps<string[]> {
+    return new TypeReader(new Budget()).flawsOf(this.#own);
+  }
+
+  fieldNames(): string[] {
+    return this.#type.kind === 'record' ? [...this.#type.fields.keys()] : [];
   }
 
   problemsReading(writer: ParsedSchema, budget: Budget): Steps<Incompatibility[]> {

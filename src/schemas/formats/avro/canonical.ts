@@ -14,7 +14,7 @@ export class CanonicalWriter {
 
   /**
    * @param referenced types that are written by name
-   * @param isNormalized whether to sort aliases and custom properties
+   * @param isNormalized whether to sort aliases, custom properties, and the keys in their values and in defaults
    */
   constructor(referenced: Iterable<NamedType>, budget: Budget, isNormalized: boolean) {
     this.#written = new Set(referenced);
@@ -32,7 +32,7 @@ export class CanonicalWriter {
     }
     const out: JsonMap = new Map([['type', type.kind]]);
     if ('items' in type) out.set(type.kind === 'map' ? 'values' : 'items', yield* this.write(type.items, namespace));
-    this.#addCustom(out, type.json, OF_TYPES);
+    yield* this.#addCustom(out, type.json, OF_TYPES);
     return out.size === 1 ? type.kind : out;
   }
 
@@ -54,7 +54,7 @@ export class CanonicalWriter {
       copy(out, json, 'symbols');
       if (typeof json.get('default') === 'string') copy(out, json, 'default');
     }
-    this.#addCustom(out, json, type.kind === 'enum' ? OF_ENUMS : OF_TYPES);
+    yield* this.#addCustom(out, json, type.kind === 'enum' ? OF_ENUMS : OF_TYPES);
     const isNear = (alias: string): boolean => alias === `${namespace}.${alias.split('.').at(-1)}`;
     const aliases = [...type.aliases].map((alias) => (isNear(alias) ? alias.slice(namespace.length + 1) : alias));
     this.#addAliases(out, aliases);
@@ -65,11 +65,11 @@ export class CanonicalWriter {
     const out: JsonMap = new Map([['name', name]]);
     out.set('type', yield* this.write(type, namespace));
     if (typeof json.get('doc') === 'string') copy(out, json, 'doc');
-    copy(out, json, 'default');
+    yield* this.#addValue(out, json, 'default');
     const order = String(json.get('order') ?? 'ascending').toLowerCase();
     if (order !== 'ascending') out.set('order', order);
     this.#addAliases(out, aliases);
-    this.#addCustom(out, json, OF_FIELDS);
+    yield* this.#addCustom(out, json, OF_FIELDS);
     return out;
   }
 
@@ -77,9 +77,29 @@ export class CanonicalWriter {
     if (aliases.length > 0) out.set('aliases', this.#isNormalized ? aliases.toSorted() : [...aliases]);
   }
 
-  #addCustom(out: JsonMap, json: JsonMap, reserved: readonly string[]): void {
+  *#addCustom(out: JsonMap, json: JsonMap, reserved: readonly string[]): Steps<void> {
     const keys = [...json.keys()].filter((key) => !reserved.includes(key));
-    for (const key of this.#isNormalized ? keys.sort() : keys) copy(out, json, key);
+    const logical = json.get('logicalType') === 'decimal' ? ['logicalType', 'precision', 'scale'] : ['logicalType'];
+    // A key that is added again keeps its first position.
+    for (const key of this.#isNormalized ? [...logical, ...keys.sort()] : keys) yield* this.#addValue(out, json, key);
+  }
+
+  *#addValue(out: JsonMap, json: JsonMap, key: string): Steps<void> {
+    const value = json.get(key);
+    if (value !== undefined) out.set(key, this.#isNormalized ? yield* this.#sorted(value) : value);
+  }
+
+  *#sorted(tree: JsonTree): Steps<JsonTree> {
+    if (this.#budget.spend()) yield;
+    if (Array.isArray(tree)) {
+      const items: JsonTree[] = [];
+      for (const each of tree) items.push(yield* this.#sorted(each));
+      return items;
+    }
+    if (!(tree instanceof Map)) return tree;
+    const out: JsonMap = new Map();
+    for (const key of [...tree.keys()].sort()) yield* this.#addValue(out, tree, key);
+    return out;
   }
 }
 

@@ -3,7 +3,7 @@
  * that is named as in Avro's JSON encoding: `{"long": 5}`.
  */
 import { invalidValue } from '../../errors.ts';
-import { isObject } from '../../store/records.ts';
+import { isObject } from '../../json-objects.ts';
 import { Budget } from '../format.ts';
 import { JsonNumber, type JsonTree } from '../json-tree.ts';
 import { decimalOf, scaleOf, timeOf } from './logical.ts';

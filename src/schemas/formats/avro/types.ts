@@ -51,26 +51,33 @@ export class TypeReader {
   /** By full name. */
   readonly named = new Map<string, NamedType>();
   readonly #budget: Budget;
-  readonly #isStrict: boolean;
 
-  /** @param isStrict whether to check names and defaults */
-  constructor(budget: Budget, isStrict: boolean) {
+  constructor(budget: Budget) {
     this.#budget = budget;
-    this.#isStrict = isStrict;
   }
 
   /** Reads a whole schema. It may use the named types of earlier ones. */
-  *read(tree: JsonTree): Steps<AvroType> {
-    const before = this.named.size;
-    const type = yield* this.#type(tree, '');
-    for (const each of this.#isStrict ? [...this.named.values()].slice(before) : []) {
-      for (const { name, type: ofField, json } of each.kind === 'record' ? each.fields.values() : []) {
+  read(tree: JsonTree): Steps<AvroType> {
+    return this.#type(tree, '');
+  }
+
+  /** The invalid names and defaults of types. They do not keep data from being read. */
+  *flawsOf(types: Iterable<NamedType>): Steps<string[]> {
+    const flaws: string[] = [];
+    for (const each of types) {
+      const fields = each.kind === 'record' ? [...each.fields.values()] : [];
+      for (const name of [each.name, ...(each.kind === 'enum' ? each.symbols : fields.map((field) => field.name))]) {
+        if (this.#budget.spend()) yield;
+        if (NAME.test(name)) continue;
+        flaws.push(`"${name}" is not a name: it must have only letters, digits and _, and no digit first`);
+      }
+      for (const { name, type, json } of fields) {
         const given = json.get('default');
-        if (given === undefined || (yield* this.#isValue(given, ofField, 0))) continue;
-        throw invalidSchema(`the default of the field ${name} in ${each.fullName} is not of the field's type`);
+        if (given === undefined || (yield* this.#isValue(given, type, 0))) continue;
+        flaws.push(`the default of the field ${name} in ${each.fullName} is not of the field's type`);
       }
     }
-    return type;
+    return flaws;
   }
 
   *#type(tree: JsonTree | undefined, namespace: string): Steps<AvroType> {
@@ -128,7 +135,8 @@ export class TypeReader {
     if (!Array.isArray(fields)) throw invalidSchema(`the record ${record.fullName} needs a list of "fields"`);
     for (const field of fields) {
       if (!(field instanceof Map)) throw invalidSchema(`the fields of ${record.fullName} must be objects`);
-      const name = this.#checked(field.get('name'));
+      const name = field.get('name');
+      if (typeof name !== 'string') throw invalidSchema('a field needs a "name"');
       if (record.fields.has(name)) throw invalidSchema(`the record ${record.fullName} has the field ${name} twice`);
       if (!field.has('type')) throw invalidSchema(`the field ${name} needs a "type"`);
       if (!/^(ascending|descending|ignore)$/i.test(String(field.get('order') ?? 'ignore'))) {
@@ -147,7 +155,7 @@ export class TypeReader {
     const indexes = new Map<string, number>();
     for (const symbol of symbols) {
       if (this.#budget.spend()) yield;
-      if (indexes.has(this.#checked(symbol))) throw invalidSchema(`the enum ${named.fullName} has ${symbol} twice`);
+      if (indexes.has(symbol)) throw invalidSchema(`the enum ${named.fullName} has ${symbol} twice`);
       indexes.set(symbol, indexes.size);
     }
     const fallback = json.get('default') ?? null;
@@ -168,13 +176,7 @@ export class TypeReader {
     // Each alias gets a copy of the namespace.
     this.#budget.spend(written.length * namespace.length);
     const aliases = new Set(written.map((alias) => fullNameOf(alias, namespace)));
-    return { name: this.#checked(fullName.slice(dot + 1)), namespace, fullName, aliases, json };
-  }
-
-  #checked(name: JsonTree | undefined): string {
-    if (typeof name !== 'string') throw invalidSchema('a field needs a "name"');
-    if (!this.#isStrict || NAME.test(name)) return name;
-    throw invalidSchema(`"${name}" is not a name: it must have only letters, digits and _, and no digit first`);
+    return { name: fullName.slice(dot + 1), namespace, fullName, aliases, json };
   }
 
   #define<T extends NamedType>(type: T): T {

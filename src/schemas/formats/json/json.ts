@@ -33,6 +33,11 @@ class JsonSchema implements ParsedSchema {
     return { text, identity: text };
   }
 
+  fieldNames(): string[] {
+    const properties = this.#root instanceof Map ? this.#root.get('properties') : undefined;
+    return properties instanceof Map ? [...properties.keys()] : [];
+  }
+
   problemsReading(writer: ParsedSchema, budget: Budget): Steps<Incompatibility[]> {
     if (!(writer instanceof JsonSchema)) throw new TypeError('the schemas have different formats');
     return jsonProblems(new Shapes(this.#graph).of(this.#root), new Shapes(writer.#graph).of(writer.#root), budget);

@@ -1,0 +1,235 @@
+/** What users of Confluent's registry rely on after they move. Expected GUIDs and texts were computed by its Java client. */
+import { describe, expect, test } from 'vitest';
+import { avro, jsonSchema, optional, sharedRegistry } from './support.ts';
+
+const { broker, ask } = await sharedRegistry();
+const send = async (route: string, body?: unknown) => (await ask(route, body)).body;
+const register = (subject: string, body: object, query = '') =>
+  send(`POST /subjects/${subject}/versions${query}`, body);
+
+const STRING = { schema: '"string"' };
+const [V1, V2] = [avro(['id']), avro(['id', optional('note')])];
+const OWNER = { properties: { owner: 't' } };
+const GUID = '00112233-4455-6677-8899-aabbccddeeff';
+const rule = (name: string, more = {}) => ({ name, type: 'CEL', ...more });
+
+describe('GUIDs', () => {
+  const metadata = {
+    tags: { b: ['PII', 'A'], a: ['x'] },
+    properties: { z: 'ä', 10: '1', 9: '2' },
+    sensitive: ['z', '9'],
+  };
+  const mask = { type: 'CEL_FIELD', tags: ['PII', 'A'], params: { b: '1', a: '2' }, expr: "'x'", disabled: true };
+  const ruleSet = {
+    domainRules: [rule('mask', { ...mask, onFailure: 'ERROR,NONE' })],
+    migrationRules: [rule('up', { doc: 'd', kind: 'CONDITION', mode: 'UPGRADE', type: 'JSONATA', onSuccess: 'NONE' })],
+  };
+
+  test.each([
+    ['2844865b-0ea5-cab5-a5a1-790c40a624ed', { ...avro([], 'In'), metadata: OWNER }],
+    ['d1db814e-591e-ba61-f8af-1350eae40971', { ...STRING, metadata, ruleSet }],
+    ['cecc02e2-232b-87f1-1b0c-aa0e70dbb74d', { ...STRING, ruleSet: { domainRules: [] } }],
+  ])('%s covers metadata and rules', async (guid, body) => {
+    expect(await register('a', body)).toMatchObject({ guid });
+    expect(await send(`GET /schemas/guids/${guid}`)).toMatchObject({ schema: body.schema });
+  });
+
+  test('IMPORT keeps a given GUID, in the field where Confluent stores it, and gives it to no other schema', async () => {
+    await send('PUT /mode', { mode: 'IMPORT' });
+    expect(await register('a', { ...STRING, id: 7, guid: GUID })).toMatchObject({ id: 7, guid: GUID });
+    expect(await send(`GET /schemas/guids/${GUID}`)).toMatchObject(STRING);
+    expect(String((await broker.records('_schemas')).at(-1)?.value)).toContain('"md5":"ABEiM0RVZneImaq7zN3u/w=="');
+    expect(await register('b', { ...V1, id: 8, guid: GUID })).toMatchObject({ error_code: 42_205 });
+    expect(await register('b', { ...STRING, id: 7 })).toMatchObject({ guid: GUID });
+  });
+
+  test('IMPORT does not normalize', async () => {
+    const schema = jsonSchema({ type: 'string', title: 'A' });
+    await send('PUT /config', { normalize: true });
+    await send('PUT /mode', { mode: 'IMPORT' });
+    expect(await register('a', { ...schema, id: 7 }, '?normalize=true')).toMatchObject(schema);
+  });
+
+  test('a normalized Avro schema has the same text, which its GUID depends on', async () => {
+    const z = { b: 1, a: [{ d: 1, c: 2 }] };
+    const schema = JSON.stringify({
+      type: 'bytes',
+      z,
+      'connect.name': 'x',
+      scale: 2,
+      precision: 5,
+      logicalType: 'decimal',
+    });
+    expect((await register('a', { schema }, '?normalize=true')).schema).toBe(
+      '{"type":"bytes","logicalType":"decimal","precision":5,"scale":2,"connect.name":"x","z":{"a":[{"c":2,"d":1}],"b":1}}',
+    );
+  });
+});
+
+describe('a lookup or a repeated registration', () => {
+  const withProperties = (properties: object) => avro([{ name: 'id', type: 'string', ...properties }]);
+
+  test.each([
+    ['without the metadata', { ...V1, metadata: OWNER }, V1],
+    ['without the empty rule set', { ...V1, ruleSet: {} }, V1],
+    ['with empty members', { ...V1, metadata: OWNER }, { ...V1, metadata: { ...OWNER, tags: {}, sensitive: null } }],
+    [
+      'with the defaults of a rule',
+      { ...V1, ruleSet: { domainRules: [rule('a')] } },
+      { ...V1, ruleSet: { domainRules: [rule('a', { kind: 'TRANSFORM', mode: 'WRITEREAD', disabled: false })] } },
+    ],
+    ['without confluent:version', { ...V1, metadata: OWNER, version: 1 }, V1],
+    [
+      'with keys in another order',
+      withProperties({ a: 1, b: { c: 1, d: 2 } }),
+      withProperties({ b: { d: 2, c: 1 }, a: 1 }),
+    ],
+  ])('finds a schema %s', async (_, registered, wanted) => {
+    await register('a', registered);
+    expect(await send('POST /subjects/a', wanted)).toMatchObject({ id: 1 });
+    expect(await register('a', wanted)).toMatchObject({ id: 1, version: 1 });
+  });
+
+  test('finds an older version that has no metadata, unless the config adds rules to it', async () => {
+    await register('a', V1);
+    await register('a', { ...V2, metadata: OWNER });
+    expect(await register('a', V1)).toMatchObject({ version: 1 });
+    const overrideRuleSet = { domainRules: [rule('encrypt')] };
+    await send('PUT /config/a', { overrideRuleSet });
+    expect(await register('a', V1)).toMatchObject({ version: 3, metadata: OWNER, ruleSet: overrideRuleSet });
+  });
+
+  test('with a version makes an older schema the newest', async () => {
+    for (const each of [V1, V2]) await register('a', each);
+    const third = { id: 3, version: 3, metadata: { properties: { 'confluent:version': '3' } } };
+    expect(await register('a', { ...V1, version: -1 })).toMatchObject(third);
+    expect(await register('a', { ...V1, version: -1 })).toMatchObject(third);
+    expect(await register('a', { ...V1, version: 3 })).toMatchObject({ error_code: 42_201 });
+  });
+});
+
+describe('an invalid Avro default', () => {
+  const invalid = (name: string) => ({ name, type: 'string', default: null });
+
+  test('is accepted with validateNewSchemas=false', async () => {
+    expect((await register('a', avro([invalid('a')]))).message).toContain('validateNewSchemas=false');
+    await send('PUT /config', { validateNewSchemas: false });
+    expect(await register('a', avro([invalid('a')]))).toMatchObject({ id: 1 });
+  });
+
+  test('of an imported version may stay in the next one, but no other may be added', async () => {
+    await send('PUT /mode', { mode: 'IMPORT' });
+    await register('a', { ...avro([invalid('a')]), id: 1 });
+    await send('PUT /mode', { mode: 'READWRITE' });
+    expect(await register('a', avro([invalid('a'), optional('b')]))).toMatchObject({ version: 2 });
+    expect((await register('a', avro([invalid('a'), invalid('c')]))).message).toContain('the field c');
+  });
+});
+
+describe('routes', () => {
+  test('may end with a slash', async () => {
+    expect(await send('POST /subjects/a/versions/', V1)).toMatchObject({ id: 1 });
+    expect(await send('POST /compatibility/subjects/a/versions/', avro(['other']))).toEqual({ is_compatible: false });
+    expect(await send('POST /subjects/a/', V1)).toMatchObject({ id: 1 });
+  });
+
+  test('/schemas/ids/N has the timestamp, and the version in the subject of the query', async () => {
+    await register('a', V2);
+    for (const each of [V1, V2]) await register('b', each);
+    const ts = (await broker.records('_schemas')).at(-1)?.timestamp;
+    expect(await send('GET /schemas/ids/1?subject=b')).toMatchObject({ subject: 'b', version: 2, ts, deleted: false });
+  });
+
+  test('/schemas has aliases, filters by rule, and covers one context', async () => {
+    await register('a', { ...V1, ruleSet: { domainRules: [rule('check')] } });
+    for (const subject of ['b', ':.other:c']) await register(subject, V2);
+    await send('PUT /config/x', { alias: 'b' });
+    expect(await send('GET /schemas')).toMatchObject([{ subject: 'a' }, { subject: 'b' }]);
+    expect(await send('GET /schemas?ruleType=CEL')).toMatchObject([{ subject: 'a' }]);
+    expect(await send('GET /schemas?aliases=true&subjectPrefix=x')).toMatchObject([{ subject: 'b', aliases: ['x'] }]);
+  });
+
+  test('a version is also found in another context, whose references can be qualified', async () => {
+    await register(':.other:item', avro([], 'Item'));
+    const references = [{ name: 'Item', subject: 'item', version: 1 }];
+    await register(':.other:a', { ...avro([{ name: 'item', type: 'Item' }]), references });
+    expect(await send('GET /subjects/a/versions/1?referenceFormat=qualified')).toMatchObject({
+      references: [{ subject: ':.other:item' }],
+    });
+    expect(await send('GET /contexts/.other/contexts')).toEqual(['.', '.other']);
+  });
+
+  test('force=true skips the compatibility check, and verbose=true explains an invalid schema', async () => {
+    await register('a', V1);
+    expect(await register('a', avro(['other']), '?force=true')).toMatchObject({ version: 2 });
+    expect(await send('POST /compatibility/subjects/a/versions?verbose=true', { schema: '{' })).toEqual({
+      is_compatible: false,
+      messages: [expect.stringContaining('Invalid schema')],
+    });
+  });
+
+  test('modes are removed by null, and by recursive=true within a context', async () => {
+    for (const scope of ['a', 'b', ':.other:a']) await send(`PUT /mode/${scope}`, { mode: 'READONLY' });
+    await send('PUT /mode/a', { mode: null });
+    await send('DELETE /mode/:.other:?recursive=true');
+    const modes = await Promise.all(['a', 'b', ':.other:a'].map((scope) => send(`GET /mode/${scope}`)));
+    expect(modes).toMatchObject([{ error_code: 40_409 }, { mode: 'READONLY' }, { error_code: 40_409 }]);
+  });
+});
+
+describe('settings', () => {
+  test('are removed by null, and the response has all that remain', async () => {
+    await send('PUT /config', { compatibilityLevel: 'FULL', compatibilityGroup: 'major' });
+    expect(await send('PUT /config', { compatibilityGroup: null })).toEqual({ compatibility: 'FULL' });
+    expect(await send('GET /config')).toEqual({ compatibilityLevel: 'FULL' });
+  });
+
+  test('validateFields protects reserved names', async () => {
+    const reserving = (names: string) => ({ metadata: { properties: { 'confluent:reserved': names } } });
+    await send('PUT /config', { validateFields: true });
+    expect(await register('a', { ...V1, ...reserving('note, old') })).toMatchObject({ id: 1 });
+    expect((await register('a', V2)).message).toContain('has the field note');
+    expect((await register('a', { ...V1, ...reserving('note') })).message).toContain('reserves the field old');
+  });
+
+  test.each([
+    ['PUT /config', { validateRules: true }, 422],
+    ['PUT /config', { compatibilty: 'NONE' }, 422],
+    ['PUT /config', { aliasForDeks: 'a' }, 422],
+    ['PUT /config', { defaultRuleSet: { domainRules: [{ name: 'a' }] } }, 42_210],
+    ['PUT /mode', { mod: 'READONLY' }, 422],
+    ['GET /schemas/ids/1?findTags=PII', undefined, 422],
+    ['POST /subjects/a/versions', { ...V1, schemaTagsToAdd: [{ tags: ['PII'] }] }, 422],
+    ['POST /subjects/a/versions', { ...V1, metadata: { tags: { id: 'PII' } } }, 422],
+    ['POST /subjects/a/versions', { ...V1, ruleSet: { domainRules: [rule('a'), rule('a')] } }, 42_210],
+    ['POST /subjects/a/versions', { ...V1, ruleSet: { migrationRules: [rule('a', { mode: 'READ' })] } }, 42_210],
+  ])('%s with %j would have no effect, and is refused', async (route, body, code) => {
+    expect(await send(route, body)).toMatchObject({ error_code: code });
+  });
+});
+
+describe('JSON Schema', () => {
+  const accepts = async (json: unknown) =>
+    (await ask('POST /produce', { topic: 't', value: { json }, valueSchema: { id: 1 } })).status === 200;
+
+  test.each([
+    'http://json-schema.org/draft-04/schema#',
+    'http://json-schema.org/draft-06/schema',
+    'http://json-schema.org/draft-07/schema#',
+    'https://json-schema.org/draft/2019-09/schema',
+    'https://json-schema.org/draft/2020-12/schema',
+  ])('%s needs no reference', async ($ref) => {
+    expect(await register('a', jsonSchema({ properties: { rule: { $ref } } }))).toMatchObject({ id: 1 });
+    expect([await accepts({ rule: { type: 'string' } }), await accepts({ rule: { type: 5 } })]).toEqual([true, false]);
+  });
+
+  test.each([
+    [{ patternProperties: { '^(?!x-)': { type: 'string' } } }, { 'x-a': 1, b: 'b' }, { b: 1 }],
+    [{ additionalProperties: false, patternProperties: { '(?<!_)id$': true } }, { uid: 1 }, { _id: 1 }],
+    [{ properties: { a: { not: { pattern: '^(?=.*\\d)' } } } }, { a: 'x' }, { a: 'x1' }],
+    [{ properties: { a: { pattern: '^[\\u0061-\\u007a]{2,4000}$' } } }, { a: 'xy' }, { a: 'x' }],
+  ])('%j accepts %j and refuses %j', async (schema, valid, invalid) => {
+    await register('a', jsonSchema(schema));
+    expect([await accepts(valid), await accepts(invalid)]).toEqual([true, false]);
+  });
+});
