@@ -154,3 +154,15 @@ test.each([
   await register('a', proto(registered));
   expect((await ask(`POST /subjects/a${query}`, proto(wanted))).body).toMatchObject({ id: 1 });
 });
+
+test("a lookup finds a schema as Java's client normalizes it", async () => {
+  const file = (fallback: string, option: string) =>
+    proto(
+      `import "google/protobuf/descriptor.proto"; extend google.protobuf.MessageOptions { optional M m = 50000; }
+      message M { option ${option}; optional double a = 1 [default = ${fallback}]; extensions 2; }
+      extend M { optional bool b = 2; }`,
+      'proto2',
+    );
+  await register('a', file('9.0', '(m).(b) = true'));
+  expect((await ask('POST /subjects/a?normalize=true', file('9', '(m) = { b: true }'))).body).toMatchObject({ id: 1 });
+});

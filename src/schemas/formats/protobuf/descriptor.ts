@@ -201,10 +201,12 @@ function describeField(field: protobuf.FieldBase, table: OptionTable, oneofIndex
   };
 }
 
-/** As in a descriptor: bytes with escapes, text without, and integers in decimal. */
+/** As in a descriptor: bytes with escapes, text without, and numbers in their shortest decimal form. */
 function defaultOf(value: OptionValue, type: string): string {
   if (Buffer.isBuffer(value)) return type === 'bytes' ? escaped(value, false) : value.toString();
-  return String(integerOf(String(value)) ?? value);
+  const number = Number(value);
+  const isPlain = Number.isFinite(number) && !Object.is(number, -0);
+  return String(integerOf(String(value)) ?? (isPlain ? number : value));
 }
 
 function typeOf(name: string): Pick<FieldDescriptor, 'type' | 'typeName'> {

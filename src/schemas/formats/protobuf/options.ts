@@ -140,7 +140,8 @@ export class OptionCodec {
   /** The name of an extension is searched from the innermost scope outwards. */
   #named(type: Declaration, name: string, scope: string): Member | undefined {
     const members = this.#membersOf(type);
-    if (!name.startsWith('[')) return members.get(name);
+    // Java's clients drop the brackets of some extensions when they normalize a schema.
+    if (!name.startsWith('[')) return members.get(name) ?? this.#named(type, `[${name}]`, scope);
     if (name.startsWith('[.')) return members.get(`[${name.slice(2)}`);
     for (let outer = scope; ; outer = outer.slice(0, outer.lastIndexOf('.'))) {
       this.#budget.spend(1 + outer.length / 64);
