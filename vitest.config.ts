@@ -4,6 +4,7 @@ import { availableParallelism } from 'node:os';
 import { defineConfig } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 import { isLong } from './test/support/long.ts';
+import { POLL_TIMEOUT_MS, TEST_TIMEOUT_MS } from './test/support/timeouts.ts';
 
 /** Takes as long as a quarter of the others together. */
 const LONGEST = '/test/raft/simulation/simulation.test.ts';
@@ -53,10 +54,8 @@ export default defineConfig({
     experimental: { fsModuleCache: true, fsModuleCachePath: moduleCache },
     // More than cores, since many tests wait for time to pass.
     maxWorkers: Math.ceil(availableParallelism() * 1.5),
-    // `npm run test:long` tries many times as many cases in a test.
-    testTimeout: isLong ? 600_000 : 30_000,
-    hookTimeout: 60_000,
-    // The default of 1 s is short for a machine that does everything side by side.
-    expect: { poll: { timeout: 20_000 } },
+    testTimeout: TEST_TIMEOUT_MS,
+    hookTimeout: TEST_TIMEOUT_MS,
+    expect: { poll: { timeout: POLL_TIMEOUT_MS } },
   },
 });

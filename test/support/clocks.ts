@@ -1,0 +1,42 @@
+/** Clocks for tests that use real sockets or files, and so cannot advance a `SimulatedClock` at every step. */
+import { SimulatedClock, SystemClock, type Timer } from '../../src/platform/clock.ts';
+
+/** Time moves only with `advance`, but timers without a delay fire by themselves. So a broker works, and no timeout expires. */
+export class StoppedClock extends SimulatedClock {
+  override after(delayMs: number, callback: () => void): Timer {
+    if (delayMs > 0) return super.after(delayMs, callback);
+    const immediate = setImmediate(callback);
+    return { cancel: () => clearImmediate(immediate) };
+  }
+}
+
+/** Timers of `limitMs` or more never fire, so code that waits for one hangs. A `TimerHeap` on top of it defeats this. */
+export class ShortTimersClock extends SystemClock {
+  readonly #limitMs: number;
+
+  constructor(limitMs: number) {
+    super();
+    this.#limitMs = limitMs;
+  }
+
+  override after(delayMs: number, callback: () => void): Timer {
+    return delayMs < this.#limitMs ? super.after(delayMs, callback) : { cancel: () => {} };
+  }
+}
+
+/** Monotonic time moves only when a timer fires. Backoffs count towards a deadline; the time that work takes does not. */
+export class TimerDrivenClock extends SystemClock {
+  #elapsedMs = 0;
+
+  override monotonic(): number {
+    return this.#elapsedMs;
+  }
+
+  override after(delayMs: number, callback: () => void): Timer {
+    const dueMs = this.#elapsedMs + delayMs;
+    return super.after(delayMs, () => {
+      this.#elapsedMs = Math.max(this.#elapsedMs, dueMs);
+      callback();
+    });
+  }
+}

@@ -1,0 +1,14 @@
+/** In tests, real time only guards against hangs. See "Tests and time" in CONTRIBUTING.md. */
+import { isLong } from './long.ts';
+
+/** Of every test and hook. `npm run test:long` tries many times as many cases in a test. */
+export const TEST_TIMEOUT_MS = isLong ? 600_000 : 240_000;
+
+/** For waiting on a condition. It expires before the test does, so that the failure shows the unmet condition. */
+export const POLL_TIMEOUT_MS = 200_000;
+
+/** A timeout or delay that cannot expire during a test. Code that wrongly waits for it makes the test time out. */
+export const NEVER_MS = 1_200_000;
+
+/** The same for `wait` of HTTP: the largest `http.consume.max.wait.ms`. Tests with the tag `long` outlast it. */
+export const HTTP_NEVER_MS = 300_000;
