@@ -24,6 +24,8 @@ const ROUND_FACTOR = 8;
 const FIRST_ROUND_MS = 5_000;
 /** Turns of the event loop for the work that a round of upkeep starts, such as deleting segments. */
 const ROUND_TURNS = 20;
+/** During an advance. A chain of timers without delay would never reach its end otherwise. */
+const SHORTEST_DELAY_MS = 0.001;
 
 /** The system's time, which a test can move ahead. */
 export class AdjustableClock implements Clock {
@@ -31,6 +33,8 @@ export class AdjustableClock implements Clock {
   readonly #timers = new Set<AdjustableTimer>();
   /** The end of the latest advance. */
   #advanced: Promise<void> = Promise.resolve();
+  /** The inner clock's time when the running advance began. Real time does not count until the advance ends. */
+  #paused: { readonly nowMs: number; readonly monotonicMs: number } | undefined;
   #aheadMs = 0;
   #order = 0;
 
@@ -39,17 +43,18 @@ export class AdjustableClock implements Clock {
   }
 
   now(): number {
-    return Math.floor(this.#inner.now() + this.#aheadMs);
+    return Math.floor((this.#paused?.nowMs ?? this.#inner.now()) + this.#aheadMs);
   }
 
   monotonic(): number {
-    return this.#inner.monotonic() + this.#aheadMs;
+    return (this.#paused?.monotonicMs ?? this.#inner.monotonic()) + this.#aheadMs;
   }
 
   after(delayMs: number, callback: () => void, kind: TimerKind = 'deadline'): Timer {
-    const dueMs = this.monotonic() + Math.max(delayMs, 0);
+    const dueMs = this.monotonic() + Math.max(delayMs, this.#paused === undefined ? 0 : SHORTEST_DELAY_MS);
     const timer: AdjustableTimer = { dueMs, order: this.#order++, kind, callback, inner: NO_TIMER };
-    this.#arm(timer);
+    this.#timers.add(timer);
+    if (this.#paused === undefined) this.#arm(timer);
     return {
       cancel: () => {
         timer.inner.cancel();
@@ -65,7 +70,8 @@ export class AdjustableClock implements Clock {
   /**
    * Moves time ahead by `ms` and fires all deadlines that become due, in order, including new ones. With very many
    * deadlines they may fire up to a five-thousandth of `ms` late (`EXACT_TURNS`). Upkeep runs a few times on the way, the
-   * last time at the end. Simultaneous calls run one after another. Rejects if a timer throws.
+   * last time at the end. What fires does not depend on how long the call takes. Simultaneous calls run one after another.
+   * Rejects if a timer throws.
    */
   async advance(ms: number): Promise<void> {
     if (!(Number.isFinite(ms) && ms >= 0)) throw new RangeError(`time goes ahead only, not by ${ms} ms`);
@@ -75,6 +81,18 @@ export class AdjustableClock implements Clock {
   }
 
   async #advance(ms: number): Promise<void> {
+    this.#paused = { nowMs: this.#inner.now(), monotonicMs: this.#inner.monotonic() };
+    for (const timer of this.#timers) timer.inner.cancel();
+    try {
+      await this.#fireWithin(ms);
+    } finally {
+      this.#paused = undefined;
+      for (const timer of this.#timers) this.#arm(timer);
+    }
+    await nextTurn();
+  }
+
+  async #fireWithin(ms: number): Promise<void> {
     const aheadMs = this.#aheadMs + ms;
     const startMs = this.monotonic();
     let turns = 0;
@@ -92,11 +110,6 @@ export class AdjustableClock implements Clock {
       for (let turn = 0; turn < ROUND_TURNS; turn++) await nextTurn();
     }
     this.#aheadMs = Math.max(this.#aheadMs, aheadMs);
-    for (const timer of [...this.#timers]) {
-      timer.inner.cancel();
-      this.#arm(timer);
-    }
-    await nextTurn();
   }
 
   #goTo(monotonicMs: number): void {
@@ -104,7 +117,6 @@ export class AdjustableClock implements Clock {
   }
 
   #arm(timer: AdjustableTimer): void {
-    this.#timers.add(timer);
     timer.inner = this.#inner.after(timer.dueMs - this.monotonic(), () => this.#fire(timer));
   }
 

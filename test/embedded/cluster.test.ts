@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { afterAll, beforeEach, expect, onTestFinished, test } from 'vitest';
+import { describeQuorumRequest, describeQuorumResponse } from '../../protocol/schema/55-describe-quorum.ts';
 import { startCluster } from '../../src/index.ts';
 import * as api from '../support/apis.ts';
 import { RawClient } from '../support/raw-client.ts';
@@ -83,6 +84,21 @@ test('others lead the partitions of an isolated broker, which joins them again',
   expect((await cluster.leaderOf('orders')).nodeId).not.toBe(isolated.nodeId);
   await cluster.heal(isolated);
   expect(text(await cluster.records('orders'))).toEqual(['tea']);
+});
+
+test('a process that is blocked for longer than the session timeout causes no failover', async () => {
+  const epochs = async () => {
+    const topics = [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }];
+    const quorum = await cluster.client.request([describeQuorumRequest, describeQuorumResponse], 1, { topics });
+    const { partitions } = await cluster.getTopicMetadata('orders');
+    return [...quorum.topics[0]!.partitions, ...partitions].map(({ leaderEpoch }) => leaderEpoch);
+  };
+  const before = await epochs();
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1_500);
+  // The controller commits the topic only if its quorum works, and after all that the pause has caused.
+  await cluster.createTopic('later');
+  await cluster.produce('later', { value: 'tea' });
+  expect(await epochs()).toEqual(before);
 });
 
 test('a fault of the cluster hits one request, whichever broker gets it; one of a broker only its own', async () => {

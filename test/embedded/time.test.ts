@@ -2,6 +2,8 @@ import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { type EmbeddedBroker, startBroker } from '../../src/index.ts';
 import { AdjustableClock } from '../../src/platform/adjustable-clock.ts';
 import { SimulatedClock } from '../../src/platform/clock.ts';
+import { POLL_TIMEOUT_MS } from '../support/timeouts.ts';
+import { turnsOfTheLoop } from '../support/turns.ts';
 
 const DAY_MS = 24 * 3_600_000;
 
@@ -24,7 +26,7 @@ describe('time', () => {
     expect(String((await stream.next()).value.value)).toBe('a');
     await broker.clock.advance(3_600_000);
     expect(broker.clock.now() - beforeMs).toBeGreaterThanOrEqual(3_600_000);
-    expect(await broker.waitFor(async () => (await broker.records('t')).length === 1)).toBe(true);
+    expect(await broker.waitFor(async () => (await broker.records('t')).length === 1, POLL_TIMEOUT_MS)).toBe(true);
     await expect(broker.waitFor(() => false, { timeout: 20 })).rejects.toThrow('within 20 ms');
     await stream.return();
     await broker.reset();
@@ -86,7 +88,27 @@ describe('time', () => {
     expect(deadlines).toEqual([5_000, 12_000]);
   });
 
-  test('a week passes in moments of CPU time, and all that falls due in it has happened', async () => {
+  test('what an advance fires does not depend on how long it takes', async () => {
+    const firedWith = async (realMsPerTimer: number): Promise<number[]> => {
+      const inner = new SimulatedClock();
+      const clock = new AdjustableClock(inner);
+      const firedMs: number[] = [];
+      // Like an idle worker: a fetch waits for 50 ms, and the next one is upkeep.
+      const fetch = (): void => {
+        clock.after(50, () => {
+          firedMs.push(clock.monotonic());
+          clock.after(1, fetch, 'upkeep');
+          void inner.advance(realMsPerTimer);
+        });
+      };
+      fetch();
+      await clock.advance(4_000);
+      return firedMs;
+    };
+    expect([await firedWith(0), await firedWith(2)]).toEqual([[50], [50]]);
+  });
+
+  test('a week passes in a few turns of the event loop, and all that falls due in it has happened', async () => {
     const warnings: unknown[] = [];
     const note = (...about: unknown[]): void => void warnings.push(about);
     const quiet = (): void => {};
@@ -96,11 +118,10 @@ describe('time', () => {
     await broker.produce('t', { value: 'a' });
     const transaction = broker.transaction(async (open) => {
       await open.send('t', { value: 'never committed' });
-      const before = process.cpuUsage();
+      const turns = turnsOfTheLoop();
       await broker.clock.advance(8 * DAY_MS);
-      const { user, system } = process.cpuUsage(before);
-      // It takes 30 ms. With each heartbeat and checkpoint of the week it took 8 s.
-      expect((user + system) / 1_000).toBeLessThan(800);
+      // With the heartbeats and checkpoints of the week it would be 10,000.
+      expect(turns()).toBeLessThan(1_000);
       expect(await broker.records('t')).toEqual([]);
     });
     // It was aborted after a minute, and `transactional.id.expiration.ms` later its id was forgotten.

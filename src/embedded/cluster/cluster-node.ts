@@ -36,6 +36,8 @@ export interface ClusterParts {
   readonly settings: Settings;
   readonly network: ClusterNetwork;
   readonly clock: Clock;
+  /** The time of the brokers. It stops while the process is blocked. */
+  readonly nodeClock: Clock;
   readonly logger: Logger;
   /** Faults of the whole cluster. */
   readonly faults: Faults;
@@ -110,10 +112,10 @@ export class ClusterNode implements ClusterBroker {
     this.nodeId = nodeId;
     this.name = nameOf(nodeId);
     this.#parts = parts;
-    const { clock, losesWrites: tracksDurability } = parts;
+    const { clock, nodeClock, losesWrites: tracksDurability } = parts;
     this.#machine = new SimulatedMachine({
       name: this.name,
-      clock,
+      clock: nodeClock,
       random: systemRandom,
       network: parts.network.links,
       diskMs: [0, 0],

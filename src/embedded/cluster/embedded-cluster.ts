@@ -70,7 +70,8 @@ export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
     this.brokers = parts.nodes;
     this.faults = parts.faults;
     this.brokerClock = parts.clock;
-    this.wallClock = parts.clock;
+    // So that `leaderOf` outlasts a failover, however slow the machine is.
+    this.wallClock = parts.nodeClock;
     const config = {
       ...clientConfig(new Map(), () => ''),
       clientId: OWN_CLIENT_ID,

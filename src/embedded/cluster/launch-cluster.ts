@@ -3,6 +3,7 @@ import { controllerCount, replicationFactor } from '../../config/cluster-size.ts
 import { refuseUnknownKeys } from '../../config/warnings.ts';
 import { SystemClock } from '../../platform/clock.ts';
 import { type Logger, silentLogger } from '../../platform/logging/logger.ts';
+import { PacedClock } from '../../platform/paced-clock.ts';
 import { randomUuid, systemRandom } from '../../platform/random.ts';
 import { SimulatedNetwork } from '../../platform/simulation/simulated-network.ts';
 import { type ConsoleLike, loggerOf } from '../console-logger.ts';
@@ -58,6 +59,7 @@ export async function launchCluster(options: StartClusterOptions): Promise<Embed
     faults: new Faults({ clock, disk: () => null, ownClientId: OWN_CLIENT_ID }),
     earlierTopics: new EarlierTopics(),
     clock,
+    nodeClock: new PacedClock(clock),
     losesWrites,
     logger: loggerOf(logger),
     changed: () => {
