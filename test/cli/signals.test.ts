@@ -4,13 +4,16 @@ import { once } from 'node:events';
 import { closeSync, existsSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { freePort } from '../../compat-tests/support/ports.mjs';
 import * as api from '../support/apis.ts';
+import { eventually } from '../support/eventually.ts';
 import { RawClient } from '../support/raw-client.ts';
 
 const MAIN = join(import.meta.dirname, '..', '..', 'dist', 'cli', 'main.js');
 const SCRIPT = '/usr/bin/script';
+
+const quoted = (word: string): string => `'${word.replaceAll("'", `'\\''`)}'`;
 
 /** Resolves when the broker that `run` starts is ready. */
 async function startedBy(run: (command: string[], home: string) => ChildProcess) {
@@ -24,7 +27,7 @@ async function startedBy(run: (command: string[], home: string) => ChildProcess)
     await exited;
     rmSync(home, { recursive: true, force: true });
   });
-  const client = await vi.waitFor(() => RawClient.connect(port), { timeout: 20_000 });
+  const client = await eventually(() => RawClient.connect(port));
   // Answered once it is ready.
   await client.request(api.metadata, 12, { topics: [] });
   client.close();
@@ -51,7 +54,7 @@ test.runIf(existsSync('/dev/full')).each<NodeJS.Signals>(['SIGHUP', 'SIGINT', 'S
 test.runIf(process.platform === 'linux' && existsSync(SCRIPT))('a terminal that closes', async () => {
   const { child, home, wasClean } = await startedBy((command, directory) => {
     // The outer shell ends with its terminal, which signals the broker; the inner one stays and says how the broker ended.
-    const line = `(trap '' HUP; ${command.join(' ')}; echo $? > ${directory}/code); :`;
+    const line = `(trap '' HUP; ${command.map(quoted).join(' ')}; echo $? > ${quoted(directory)}/code); :`;
     return spawn(SCRIPT, ['-qc', line, '/dev/null'], { stdio: ['pipe', 'ignore', 'ignore'] });
   });
   // It holds the other end of the terminal.

@@ -1,6 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { loadBrokerConfig } from '../../src/config/load-broker-config.ts';
 import { propertiesFromEnvironment } from '../../src/config/sources/environment.ts';
@@ -168,7 +169,9 @@ describe('the JAAS file of KAFKA_OPTS', () => {
     onTestFinished(() => rmSync(directory, { recursive: true }));
     const file = join(directory, 'jaas.conf');
     writeFileSync(file, text);
-    const KAFKA_OPTS = `-Xmx1g -Djava.security.auth.login.config=${file} -Dx=y`;
+    // Spaces separate the options, so a path that contains one has to be a URL.
+    const location = file.includes(' ') ? pathToFileURL(file) : file;
+    const KAFKA_OPTS = `-Xmx1g -Djava.security.auth.login.config=${location} -Dx=y`;
     return loadBrokerConfig({ env: { ...sasl, KAFKA_OPTS, ...more } }).config;
   };
   const load = (...given: Parameters<typeof configWith>) =>

@@ -16,6 +16,7 @@ import { loadBrokerConfig } from '../../src/config/load-broker-config.ts';
 import { type Logger, silentLogger } from '../../src/platform/logging/logger.ts';
 import * as api from '../support/apis.ts';
 import { RawClient } from '../support/raw-client.ts';
+import { NEVER_MS } from '../support/timeouts.ts';
 import { damagedBatch, validBatch } from './batches.ts';
 import { type FuzzRandom, fuzz, inTime, isLong, PROGRAMMING_ERROR, timeoutMs } from './support.ts';
 
@@ -53,7 +54,11 @@ async function use(broker: Broker, random: FuzzRandom): Promise<void> {
       const wanted = [{ partitionIndex: partition, timestamp: random.one([-3n, 0n, 1_700_000_000_000n]) }];
       await client.request(api.listOffsets, 7, { replicaId: -1, topics: [{ name: name!, partitions: wanted }] });
       const partitionData = [{ index: partition, records: validBatch(random) }];
-      await client.request(api.produce, 9, { acks: 1, timeoutMs: 1000, topicData: [{ name: name!, partitionData }] });
+      await client.request(api.produce, 9, {
+        acks: 1,
+        timeoutMs: NEVER_MS,
+        topicData: [{ name: name!, partitionData }],
+      });
     }
   }
   await client.request(api.listTransactions, 0, {});
@@ -94,8 +99,10 @@ test(
       cpSync(intact, copy, { recursive: true });
       const kind = random.one(random.oneIn(2) ? kinds : kinds.filter((each) => /\.(log|checkpoint)$/.test(each)));
       const path = join(copy, random.one(files.filter((each) => kindOf(each) === kind)));
-      if (random.oneIn(15)) rmSync(path);
-      else writeFileSync(path, damagedFile(random, path));
+      const damaged = random.oneIn(15) ? undefined : damagedFile(random, path);
+      // Replaced and not overwritten: Kafka's snapshots are read-only.
+      rmSync(path);
+      if (damaged !== undefined) writeFileSync(path, damaged);
       // Without these, the start recovers every log as after a crash.
       if (random.oneIn(2)) {
         for (const name of ['.kafka_cleanshutdown', 'recovery-point-offset-checkpoint'])
