@@ -22,8 +22,8 @@ it('short parts run several in a turn, beside the long one, and the rest in orde
   const ran: number[] = [];
   let longParts = 0;
   const long = (): void => {
-    longParts++;
-    scheduler.wait('long', long);
+    // An endless chain would keep a core busy for all later test files of this process.
+    if (++longParts < 10) scheduler.wait('long', long);
   };
   scheduler.wait('long', long);
   for (let i = 0; i < 120; i++) scheduler.wait('members', () => ran.push(i));
