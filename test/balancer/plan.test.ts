@@ -179,7 +179,7 @@ function expectEven({ brokers, partitions }: Layout): void {
 
 test.for([1, 2])(
   '12 brokers and 1,000 partitions are even after each of 100 changes, and no partition moves twice in a row (seed %i)',
-  { tags: ['long'], timeout: 120_000 },
+  { tags: ['long'] },
   (seed) => {
     const random = seededRandom(seed);
     const below = (limit: number): number => Math.floor(random.float() * limit);

@@ -6,6 +6,7 @@ import * as api from '../support/apis.ts';
 import { directoryOf } from '../support/formatted-directory.ts';
 import { RawClient } from '../support/raw-client.ts';
 import { startTestBroker, type TestBroker, WITH_CONTROLLER } from '../support/test-broker.ts';
+import { NEVER_MS, TEST_TIMEOUT_MS } from '../support/timeouts.ts';
 
 const { NONE, TOPIC_AUTHORIZATION_FAILED, GROUP_AUTHORIZATION_FAILED, CLUSTER_AUTHORIZATION_FAILED } = ErrorCode;
 const { TOPIC, GROUP, CLUSTER } = ResourceType;
@@ -131,7 +132,7 @@ it('transactional ids are protected, while the broker may write markers everywhe
   const run = async (transactionalId: string) => {
     const find = { keyType: 1, coordinatorKeys: [transactionalId] };
     const { coordinators } = await client.request(api.findCoordinator, 4, find);
-    const timeout = { transactionTimeoutMs: 1000 };
+    const timeout = { transactionTimeoutMs: TEST_TIMEOUT_MS };
     const init = await client.request(api.initProducerId, 4, { transactionalId, ...timeout });
     const producer = { producerId: init.producerId, producerEpoch: init.producerEpoch };
     const errors = [coordinators[0]?.errorCode, init.errorCode];
@@ -163,7 +164,7 @@ describe('without an entry that allows it', () => {
     const produce = async (name: string) => {
       const records = buildBatch([{ timestamp: 1, key: null, value: Buffer.from('v') }]);
       const topicData = [{ name, partitionData: [{ index: 0, records }] }];
-      const answer = await client.request(api.produce, 12, { acks: -1, timeoutMs: 1000, topicData });
+      const answer = await client.request(api.produce, 12, { acks: -1, timeoutMs: NEVER_MS, topicData });
       return answer.responses[0]?.partitionResponses[0]?.errorCode;
     };
     expect([await produce('orders'), await produce('secret')]).toEqual([NONE, TOPIC_AUTHORIZATION_FAILED]);
@@ -266,7 +267,10 @@ describe('without an entry that allows it', () => {
       ['made-1', NONE, TOPIC_AUTHORIZATION_FAILED],
       ['other', TOPIC_AUTHORIZATION_FAILED, NONE],
     ]);
-    const { responses } = await client.request(api.deleteTopics, 6, { topics: [{ name: 'orders' }], timeoutMs: 1000 });
+    const { responses } = await client.request(api.deleteTopics, 6, {
+      topics: [{ name: 'orders' }],
+      timeoutMs: NEVER_MS,
+    });
     expect(responses[0]?.errorCode).toBe(TOPIC_AUTHORIZATION_FAILED);
     // Rights come first: 'orders' is no name of a broker.
     const configs = await client.request(api.incrementalAlterConfigs, 1, {

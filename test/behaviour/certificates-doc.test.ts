@@ -31,15 +31,13 @@ const inPkcs12 = (properties: string): string =>
     .replaceAll('.pem', '.p12')
     .concat('ssl.keystore.password=changeit\nssl.truststore.password=changeit\n');
 
-test('three nodes and a client use the certificates of openssl', { timeout: 60_000, tags: 'long' }, () =>
+test('three nodes and a client use the certificates of openssl', { tags: 'long' }, () =>
   connectNodes(openssl, (text) => text),
 );
 
 // It starts Java sixteen times.
-test.skipIf(!hasKeytool)(
-  'three nodes and a client use the certificates of keytool',
-  { timeout: 400_000, tags: 'long' },
-  () => connectNodes(keytool, inPkcs12),
+test.skipIf(!hasKeytool)('three nodes and a client use the certificates of keytool', { tags: 'long' }, () =>
+  connectNodes(keytool, inPkcs12),
 );
 
 async function connectNodes(script: string, format: (properties: string) => string): Promise<void> {

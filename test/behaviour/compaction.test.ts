@@ -36,7 +36,7 @@ async function compactedTo(directory: string): Promise<number> {
   return parseOffsets(text, path).find(({ topic }) => topic === '__consumer_offsets')?.offset ?? 0;
 }
 
-it('the offsets topic is compacted, and every group’s last offset outlives it', { timeout: 30_000 }, async () => {
+it('the offsets topic is compacted, and every group’s last offset outlives it', async () => {
   const samsa = await startTestBroker({
     'offsets.topic.num.partitions': '1',
     'offsets.topic.segment.bytes': String(SEGMENT_BYTES),

@@ -7,6 +7,7 @@ import { type Random, seededRandom } from '../../src/platform/random.ts';
 import { type Damage, judge, usedDisks } from '../support/damaged-disk.ts';
 import type { Disk } from '../support/disks.ts';
 import { isLong } from '../support/long.ts';
+import { TEST_TIMEOUT_MS } from '../support/timeouts.ts';
 
 /** `npm test` tries so many, `npm run test:long` those after them. */
 const FEW = 16;
@@ -27,7 +28,7 @@ function place(disk: Disk, random: Random, index: number): Damage {
 }
 
 it('a damaged byte loses only records of its own batch', {
-  timeout: 60_000 + PLACES * 2000,
+  timeout: TEST_TIMEOUT_MS + PLACES * 2000,
   tags: 'both',
 }, async () => {
   const disks = await usedDisks();

@@ -12,6 +12,7 @@ import { SystemClock } from '../../src/platform/clock.ts';
 import { silentLogger } from '../../src/platform/logging/logger.ts';
 import { systemRandom } from '../../src/platform/random.ts';
 import * as api from '../support/apis.ts';
+import { NEVER_MS } from '../support/timeouts.ts';
 
 type Variables = Readonly<Record<string, string>>;
 
@@ -80,12 +81,16 @@ test.each([
   const { port } = brokers[0]!.boundListeners.find(({ name }) => name !== 'CONTROLLER')!;
   const client = await BrokerConnection.open(
     { host: '127.0.0.1', port },
-    { clientId: 'test', sasl: undefined, tls: undefined, requestTimeoutMs: 30_000, connectTimeoutMs: 5_000 },
+    { clientId: 'test', sasl: undefined, tls: undefined, requestTimeoutMs: NEVER_MS, connectTimeoutMs: NEVER_MS },
     { clock: new SystemClock(), random: systemRandom },
   );
   onTestFinished(() => client.close());
   // −1 stands for the default of the cluster.
   const orders = { name: 'orders', numPartitions: 1, replicationFactor: -1 };
-  const { topics } = await client.send(api.createTopics, { topics: [orders], timeoutMs: 10_000, validateOnly: false });
+  const { topics } = await client.send(api.createTopics, {
+    topics: [orders],
+    timeoutMs: NEVER_MS,
+    validateOnly: false,
+  });
   expect(topics).toMatchObject([{ errorCode: 0, replicationFactor: 3 }]);
 });

@@ -3,7 +3,7 @@
  * a start makes of it, no record leaves its disk, no partition with records is served as empty, and with the right disks in
  * their places again all is there.
  */
-import { beforeAll, describe, expect, it, vi } from 'vitest';
+import { beforeAll, describe, expect, it } from 'vitest';
 import { Broker } from '../../src/broker/broker.ts';
 import { formatDirectories } from '../../src/metadata/directories/format.ts';
 import { metadataVersionLevel } from '../../src/metadata/releases.ts';
@@ -11,6 +11,7 @@ import { SystemClock } from '../../src/platform/clock.ts';
 import type { MemoryFileSystem } from '../../src/platform/files/memory-file-system.ts';
 import { seededRandom } from '../../src/platform/random.ts';
 import { type Disk, diskAt, machineWith, recordsOn, type Served, served, startOn } from '../support/disks.ts';
+import { eventually } from '../support/eventually.ts';
 import { isTried } from '../support/long.ts';
 
 const PLACES = ['/first', '/second', '/third'] as const;
@@ -117,7 +118,7 @@ describe('log dirs', () => {
     await expect(startOn(fs, { 'log.dirs': places.join() })).rejects.toThrow('/second has logs but no meta.properties');
     await formatAgain(fs, places);
     const broker = await startOn(fs, { 'log.dirs': places.join() });
-    await vi.waitFor(async () => expect(await served(broker)).toEqual(expected));
+    await eventually(async () => expect(await served(broker)).toEqual(expected));
     await broker.stop();
   });
 
@@ -128,7 +129,7 @@ describe('log dirs', () => {
     const alone = await machineWith(new Map([['/first', metadata]]));
     const broker = await startOn(alone, { 'log.dirs': '/first', 'samsa.log.dirs.lost': lost! });
     // The controller learns after the start in which dir the new logs are.
-    await vi.waitFor(async () => expect([...(await served(broker)).values()]).not.toContain('offline'));
+    await eventually(async () => expect([...(await served(broker)).values()]).not.toContain('offline'));
     expect([...(await served(broker)).values()]).toContainEqual(new Set());
     // `early` stays as it is: its old logs serve again.
     await fill(broker, 'late', 2);

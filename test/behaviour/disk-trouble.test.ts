@@ -4,15 +4,18 @@ import { batches, records as recordsOf } from '../../protocol/records/batch.ts';
 import { buildBatch } from '../../protocol/records/builder.ts';
 import { Broker } from '../../src/broker/broker.ts';
 import { loadBrokerConfig } from '../../src/config/load-broker-config.ts';
+import { type Clock, SystemClock } from '../../src/platform/clock.ts';
 import { type Fault, MemoryFileSystem } from '../../src/platform/files/memory-file-system.ts';
 import { silentLogger } from '../../src/platform/logging/logger.ts';
 import * as api from '../support/apis.ts';
+import { StoppedClock } from '../support/clocks.ts';
 import { RawClient } from '../support/raw-client.ts';
+import { NEVER_MS } from '../support/timeouts.ts';
 
 const PARTITIONS = 6;
 
 /** A broker on two dirs in memory; the metadata is in `/first`. */
-async function start(fs: MemoryFileSystem, settings: Record<string, string> = {}) {
+async function start(fs: MemoryFileSystem, settings: Record<string, string> = {}, clock: Clock = new SystemClock()) {
   const { config } = loadBrokerConfig({
     set: Object.entries({
       listeners: 'PLAINTEXT://127.0.0.1:0',
@@ -25,7 +28,7 @@ async function start(fs: MemoryFileSystem, settings: Record<string, string> = {}
   const fatal = new Promise<Error>((resolve) => {
     onFatal = resolve;
   });
-  const broker = await Broker.start({ config, logger: silentLogger, fs, onFatal });
+  const broker = await Broker.start({ config, logger: silentLogger, fs, clock, onFatal });
   const client = await RawClient.connect(broker.boundListeners[0]!.port);
   const stop = async (): Promise<void> => {
     client.close();
@@ -45,7 +48,7 @@ async function produce(client: RawClient, partition: number, value: string): Pro
   const records = buildBatch([{ timestamp: Date.now(), key: null, value: Buffer.from(value) }]);
   const { responses } = await client.request(api.produce, 9, {
     acks: -1,
-    timeoutMs: 5000,
+    timeoutMs: NEVER_MS,
     transactionalId: null,
     topicData: [{ name: 'orders', partitionData: [{ index: partition, records }] }],
   });
@@ -211,16 +214,15 @@ describe('a log dir whose disk fails', () => {
 
   it('stops the broker with advice if it has only the metadata', async () => {
     const fs = new MemoryFileSystem();
-    const { client, fatal } = await start(fs, { 'log.dirs': '/second', 'metadata.log.dir': '/first' });
+    const settings = { 'log.dirs': '/second', 'metadata.log.dir': '/first' };
+    const { client, fatal } = await start(fs, settings, new StoppedClock());
     fs.inject({ operation: 'write', path: /^\/first\/__cluster_metadata.*\.log$/, code: 'EIO' });
     const topic = { name: 'orders', numPartitions: 1, replicationFactor: 1 };
     const { topics } = await client.request(api.createTopics, 7, { topics: [topic] });
     expect(topics[0]?.errorCode).not.toBe(0);
     expect((await fatal).message).toMatch(/^the metadata log in \/first cannot go on: .*EIO.*; .*fsck.*; then start/);
-    // No other controller is waited for: there is none.
-    const failedMs = performance.now();
+    // No other controller is waited for: there is none. Time stands still, so a wait would not end.
     const refused = await client.request(api.createTopics, 7, { topics: [topic] });
     expect(refused.topics[0]?.errorCode).toBe(ErrorCode.KAFKA_STORAGE_ERROR);
-    expect(performance.now() - failedMs).toBeLessThan(5000);
   });
 });

@@ -22,6 +22,7 @@ import { silentLogger } from '../../src/platform/logging/logger.ts';
 import { systemRandom } from '../../src/platform/random.ts';
 import * as api from '../support/apis.ts';
 import { container } from '../support/container.ts';
+import { NEVER_MS } from '../support/timeouts.ts';
 
 const KEYSTORES = join(import.meta.dirname, '..', 'golden', 'keystores');
 
@@ -297,7 +298,14 @@ function writeSecrets(directory: string): void {
 async function topics(port: number, how: Partial<Parameters<typeof BrokerConnection.open>[1]>) {
   const connection = await BrokerConnection.open(
     { host: 'localhost', port },
-    { clientId: 'example', sasl: undefined, tls: undefined, requestTimeoutMs: 5_000, connectTimeoutMs: 5_000, ...how },
+    {
+      clientId: 'example',
+      sasl: undefined,
+      tls: undefined,
+      requestTimeoutMs: NEVER_MS,
+      connectTimeoutMs: NEVER_MS,
+      ...how,
+    },
     { clock: new SystemClock(), random: systemRandom },
   );
   onTestFinished(() => connection.close());

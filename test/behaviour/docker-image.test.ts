@@ -151,7 +151,7 @@ describe('the context of the build', () => {
     for (const name of ['data', 'node_modules', '.git', 'dist', 'test']) expect(names).not.toContain(name);
   });
 
-  test('has all that the single file and the image are made of', { timeout: 120_000, tags: 'long' }, () => {
+  test('has all that the single file and the image are made of', { tags: 'long' }, () => {
     const context = mkdtempSync(join(tmpdir(), 'samsa-context-'));
     onTestFinished(() => rmSync(context, { recursive: true, force: true }));
     for (const name of kept.map((line) => line.slice(1))) {

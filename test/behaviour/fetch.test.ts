@@ -6,6 +6,7 @@ import type { Encodable } from '../../protocol/schema/table.ts';
 import * as api from '../support/apis.ts';
 import type { RawClient } from '../support/raw-client.ts';
 import { startTestBroker } from '../support/test-broker.ts';
+import { NEVER_MS } from '../support/timeouts.ts';
 
 async function withTopic(partitions = 1) {
   const samsa = await startTestBroker();
@@ -20,7 +21,7 @@ async function produce(client: RawClient, values: string[], partition = 0): Prom
   const batch = buildBatch(values.map((value) => ({ timestamp: 1000, key: null, value: Buffer.from(value) })));
   const { responses } = await client.request(api.produce, 9, {
     acks: -1,
-    timeoutMs: 5000,
+    timeoutMs: NEVER_MS,
     topicData: [{ name: 'orders', partitionData: [{ index: partition, records: batch }] }],
   });
   expect(responses[0]?.partitionResponses[0]?.errorCode).toBe(0);
@@ -83,7 +84,7 @@ describe('fetch', () => {
   it('answers once, when minBytes are available', async () => {
     const { samsa, client } = await withTopic();
     const consumer = await samsa.connect();
-    const waiting = fetch(consumer, { maxWaitMs: 30_000, minBytes: 100 });
+    const waiting = fetch(consumer, { maxWaitMs: NEVER_MS, minBytes: 100 });
     const size = await produce(client, ['a']);
     expect(size).toBeLessThan(100);
     await produce(client, ['b']);
@@ -97,8 +98,7 @@ describe('fetch', () => {
     await client.request(api.createTopics, 7, {
       topics: [{ name: 'orders', numPartitions: 1, replicationFactor: 1 }],
     });
-    // Far above the test's time-out.
-    expect(await fetch(client, { maxWaitMs: 600_000 })).toMatchObject({ errorCode: 0, highWatermark: 0 });
+    expect(await fetch(client, { maxWaitMs: NEVER_MS })).toMatchObject({ errorCode: 0, highWatermark: 0 });
   });
 
   it('counts the bytes of all its partitions for minBytes', async () => {
@@ -108,7 +108,7 @@ describe('fetch', () => {
     const before = await produce(client, ['before'], 2);
     const size = await produce(client, ['x'], 0);
     const waiting = consumer.request(api.fetch, 12, {
-      maxWaitMs: 30_000,
+      maxWaitMs: NEVER_MS,
       // What is there, one more in partition 0, two in partition 1.
       minBytes: before + 4 * size,
       sessionEpoch: -1,
@@ -126,10 +126,8 @@ describe('fetch', () => {
     for (const value of ['b', 'c', 'd']) await produce(client, [value]);
     // Whole batches: two and a half are two.
     const limit = Math.floor(2.5 * size);
-    const started = performance.now();
-    const answer = await fetch(client, { maxWaitMs: 20_000, minBytes: limit, partitionMaxBytes: limit });
+    const answer = await fetch(client, { maxWaitMs: NEVER_MS, minBytes: limit, partitionMaxBytes: limit });
     expect(values(answer.records)).toEqual(['a', 'b']);
-    expect(performance.now() - started).toBeLessThan(15_000);
   });
 
   it('answers empty when the wait is over', async () => {
@@ -142,7 +140,7 @@ describe('fetch', () => {
 
   it('is answered at a stop', async () => {
     const { samsa, client } = await withTopic();
-    const waiting = fetch(client, { maxWaitMs: 30_000 });
+    const waiting = fetch(client, { maxWaitMs: NEVER_MS });
     await fetch(await samsa.connect());
     const [answer] = await Promise.all([waiting, samsa.broker.stop()]);
     expect(answer.errorCode).toBe(ErrorCode.NONE);
@@ -150,8 +148,8 @@ describe('fetch', () => {
 
   it('is answered when its topic is deleted', async () => {
     const { samsa, client } = await withTopic();
-    const waiting = fetch(await samsa.connect(), { maxWaitMs: 30_000 });
-    await client.request(api.deleteTopics, 6, { topics: [{ name: 'orders' }], timeoutMs: 5000 });
+    const waiting = fetch(await samsa.connect(), { maxWaitMs: NEVER_MS });
+    await client.request(api.deleteTopics, 6, { topics: [{ name: 'orders' }], timeoutMs: NEVER_MS });
     expect((await waiting).errorCode).toBe(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
   });
 
@@ -175,7 +173,7 @@ describe('fetch', () => {
     const batch = buildBatch([{ timestamp: 1, key: null, value: Buffer.from('a') }], { compression: 'zstd' });
     await client.request(api.produce, 9, {
       acks: -1,
-      timeoutMs: 5000,
+      timeoutMs: NEVER_MS,
       topicData: [{ name: 'orders', partitionData: [{ index: 0, records: batch }] }],
     });
     expect((await fetch(client, {}, 9)).errorCode).toBe(ErrorCode.UNSUPPORTED_COMPRESSION_TYPE);
@@ -265,7 +263,7 @@ describe('list offsets', () => {
     for (const timestamps of [[100, 300, 200], [400], [350, 360]]) {
       await client.request(api.produce, 9, {
         acks: -1,
-        timeoutMs: 5000,
+        timeoutMs: NEVER_MS,
         topicData: [{ name: 'orders', partitionData: [{ index: 0, records: batch(timestamps) }] }],
       });
     }

@@ -16,6 +16,7 @@ import { type Logger, silentLogger } from '../../src/platform/logging/logger.ts'
 import { cli } from '../cli/client/support.ts';
 import * as api from '../support/apis.ts';
 import { RawClient } from '../support/raw-client.ts';
+import { NEVER_MS } from '../support/timeouts.ts';
 
 const MIB = 1024 * 1024;
 const SETTINGS = {
@@ -55,7 +56,7 @@ async function create(client: RawClient, name: string): Promise<number> {
 async function produce(client: RawClient, name: string, bytes: number): Promise<number> {
   const records = buildBatch([{ timestamp: Date.now(), key: null, value: Buffer.alloc(bytes) }]);
   const { responses } = await client.request(api.produce, 9, {
-    ...{ acks: -1, timeoutMs: 5000 },
+    ...{ acks: -1, timeoutMs: NEVER_MS },
     topicData: [{ name, partitionData: [{ index: 0, records }] }],
   });
   return responses[0]!.partitionResponses[0]!.errorCode;
@@ -80,7 +81,7 @@ async function endOffset(client: RawClient, name: string): Promise<number> {
 }
 
 async function remove(client: RawClient, name: string): Promise<number> {
-  const { responses } = await client.request(api.deleteTopics, 6, { topics: [{ name }], timeoutMs: 5000 });
+  const { responses } = await client.request(api.deleteTopics, 6, { topics: [{ name }], timeoutMs: NEVER_MS });
   return responses[0]!.errorCode;
 }
 
@@ -112,7 +113,7 @@ describe('a disk that runs full', () => {
     const problems = [expect.stringMatching(/^a disk is nearly full, and new messages are refused: delete topics/)];
     await expect.poll(health).toEqual([200, { status: 'degraded', problems }]);
     await remove(client, 'large');
-    await expect.poll(health, { timeout: 20_000 }).toEqual([200, { status: 'ok' }]);
+    await expect.poll(health).toEqual([200, { status: 'ok' }]);
   });
 
   it('costs no record, and is repaired by deleting a topic', async () => {
@@ -128,7 +129,7 @@ describe('a disk that runs full', () => {
     await expect.poll(() => errors).toEqual([expect.stringContaining('delete topics or records')]);
 
     expect(await remove(client, 'large')).toBe(0);
-    await expect.poll(() => produce(client, 'small', 10), { timeout: 20_000 }).toBe(0);
+    await expect.poll(() => produce(client, 'small', 10)).toBe(0);
     expect(await endOffset(client, 'small')).toBeGreaterThan(1);
   });
 
@@ -137,7 +138,7 @@ describe('a disk that runs full', () => {
     fs.capacityBytes = 40 * MIB;
     const first = await start(fs);
     expect([await create(first.client, 'large'), await create(first.client, 'small')]).toEqual([0, 0]);
-    await expect.poll(() => fs.exists('/data/.samsa-reserve'), { timeout: 10_000 }).toBe(true);
+    await expect.poll(() => fs.exists('/data/.samsa-reserve')).toBe(true);
     const accepted = await fill(first.client, 'large');
     await first.stop();
     // Other programs take all that is left.
@@ -148,11 +149,11 @@ describe('a disk that runs full', () => {
     expect(await endOffset(client, 'large')).toBe(accepted);
     expect(await produce(client, 'small', 10)).toBe(ErrorCode.KAFKA_STORAGE_ERROR);
     expect(await remove(client, 'large')).toBe(0);
-    await expect.poll(() => produce(client, 'small', 10), { timeout: 20_000 }).toBe(0);
+    await expect.poll(() => produce(client, 'small', 10)).toBe(0);
     await expect.poll(() => fs.exists('/data/.samsa-reserve')).toBe(true);
   });
 
-  it('of a real machine is repaired in the same way', { timeout: 60_000, tags: 'long' }, async (context) => {
+  it('of a real machine is repaired in the same way', { tags: 'long' }, async (context) => {
     const disk = mkdtempSync(join(tmpdir(), 'full-disk-'));
     const hasMounted = spawnSync('mount', ['-t', 'tmpfs', '-o', 'size=64m', 'tmpfs', disk]).status === 0;
     onTestFinished(() => {
@@ -164,7 +165,7 @@ describe('a disk that runs full', () => {
     const settings = { 'log.dirs': join(disk, 'data') };
     const first = await start(new NodeFileSystem(), settings);
     expect([await create(first.client, 'large'), await create(first.client, 'small')]).toEqual([0, 0]);
-    await expect.poll(() => existsSync(join(disk, 'data', '.samsa-reserve')), { timeout: 10_000 }).toBe(true);
+    await expect.poll(() => existsSync(join(disk, 'data', '.samsa-reserve'))).toBe(true);
     const accepted = await fill(first.client, 'large');
     await first.stop();
     for (const pieceBytes of [MIB, 4_096, 1]) {
@@ -180,7 +181,7 @@ describe('a disk that runs full', () => {
     expect(await endOffset(client, 'large')).toBe(accepted);
     expect(await produce(client, 'small', 10)).toBe(ErrorCode.KAFKA_STORAGE_ERROR);
     expect(await remove(client, 'large')).toBe(0);
-    await expect.poll(() => produce(client, 'small', 10), { timeout: 30_000 }).toBe(0);
+    await expect.poll(() => produce(client, 'small', 10)).toBe(0);
   });
 
   it('is repaired by deleting records, too', { tags: 'long' }, async () => {
@@ -191,9 +192,9 @@ describe('a disk that runs full', () => {
     const offset = await fill(client, 'large');
     const { topics } = await client.request(api.deleteRecords, 2, {
       topics: [{ name: 'large', partitions: [{ partitionIndex: 0, offset }] }],
-      timeoutMs: 5000,
+      timeoutMs: NEVER_MS,
     });
     expect(topics[0]!.partitions[0]!.errorCode).toBe(0);
-    await expect.poll(() => produce(client, 'large', 10), { timeout: 20_000 }).toBe(0);
+    await expect.poll(() => produce(client, 'large', 10)).toBe(0);
   });
 });

@@ -3,6 +3,7 @@ import { expect, it } from 'vitest';
 import { ErrorCode } from '../../protocol/errors.ts';
 import * as api from '../support/apis.ts';
 import { startTestBroker } from '../support/test-broker.ts';
+import { NEVER_MS } from '../support/timeouts.ts';
 
 const UNKNOWN_ID = 'bWlzc2luZ21pc3NpbmdtaQ';
 
@@ -28,7 +29,7 @@ it('LeaveGroup has one error for one member before version 3', async () => {
 
 it('JoinGroup names no protocol by the empty string before version 7', async () => {
   const client = await clientWithGroup();
-  const request = { groupId: 'g', memberId: 'unknown', sessionTimeoutMs: 10_000, protocolType: 'consumer' };
+  const request = { groupId: 'g', memberId: 'unknown', sessionTimeoutMs: NEVER_MS, protocolType: 'consumer' };
   const protocols = [{ name: 'range', metadata: Buffer.alloc(0) }];
   expect((await client.request(api.joinGroup, 6, { ...request, protocols })).protocolName).toBe('');
   expect((await client.request(api.joinGroup, 7, { ...request, protocols })).protocolName).toBeNull();

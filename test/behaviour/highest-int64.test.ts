@@ -7,6 +7,7 @@ import type { ConfigKey } from '../../src/config/catalogue/key.ts';
 import { topicKeys } from '../../src/config/catalogue/topic.ts';
 import * as api from '../support/apis.ts';
 import { startTestBroker } from '../support/test-broker.ts';
+import { NEVER_MS } from '../support/timeouts.ts';
 
 const HIGHEST = 2n ** 63n - 1n;
 
@@ -33,7 +34,7 @@ test('every long of a broker and of a topic may be the highest; timestamps in na
     const records = buildBatch([{ timestamp: 0, exactTimestamp, key: null, value: Buffer.from('v') }]);
     const produced = await client.request(api.produce, 9, {
       acks: -1,
-      timeoutMs: 5000,
+      timeoutMs: NEVER_MS,
       topicData: [{ name, partitionData: [{ index: 0, records }] }],
     });
     expect(produced.responses[0]?.partitionResponses[0]).toMatchObject({ errorCode: 0, baseOffset: 0 });
@@ -64,7 +65,7 @@ test('the highest offset is out of range', async () => {
   expect(fetched.responses[0]?.partitions[0]?.errorCode).toBe(ErrorCode.OFFSET_OUT_OF_RANGE);
   const deleted = await client.request(api.deleteRecords, 2, {
     topics: [{ name: 'orders', partitions: [{ partitionIndex: 0, offset: highest }] }],
-    timeoutMs: 5000,
+    timeoutMs: NEVER_MS,
   });
   expect(deleted.topics[0]?.partitions[0]?.errorCode).toBe(ErrorCode.OFFSET_OUT_OF_RANGE);
 });

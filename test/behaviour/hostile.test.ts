@@ -5,6 +5,7 @@ import { type Random, seededRandom } from '../../src/platform/random.ts';
 import * as api from '../support/apis.ts';
 import { encodeFrame, RawClient } from '../support/raw-client.ts';
 import { startTestBroker, type TestBroker } from '../support/test-broker.ts';
+import { NEVER_MS } from '../support/timeouts.ts';
 
 /** Everything that is wrong with it must end in an answer or a closed connection; nothing may hang. */
 async function send(samsa: TestBroker, bytes: Buffer, half = true): Promise<void> {
@@ -43,7 +44,7 @@ async function withRecord() {
 
 function produceBody() {
   const records = buildBatch([{ timestamp: 1, key: null, value: Buffer.from('kept') }]);
-  return { acks: -1, timeoutMs: 1000, topicData: [{ name: 'orders', partitionData: [{ index: 0, records }] }] };
+  return { acks: -1, timeoutMs: NEVER_MS, topicData: [{ name: 'orders', partitionData: [{ index: 0, records }] }] };
 }
 
 describe('hostile bytes', () => {

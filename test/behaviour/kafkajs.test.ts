@@ -3,23 +3,22 @@ import { Kafka, logLevel, Partitioners } from 'kafkajs';
 import { expect, onTestFinished, test } from 'vitest';
 import { freePort } from '../../compat-tests/support/ports.mjs';
 import { startTestBroker } from '../support/test-broker.ts';
+import { NEVER_MS } from '../support/timeouts.ts';
 
 const topic = 'orders';
 const groupId = 'billing';
-/** Longer than the test may take, so that no stall of the machine makes kafkajs retry or rejoin. */
-const TIMEOUT_MS = 600_000;
 
 async function produce(kafka: Kafka, valuesByPartition: string[][]): Promise<void> {
   const producer = kafka.producer({ createPartitioner: Partitioners.DefaultPartitioner });
   await producer.connect();
   const messages = valuesByPartition.flatMap((values, partition) => values.map((value) => ({ partition, value })));
-  await producer.send({ topic, acks: -1, timeout: TIMEOUT_MS, messages });
+  await producer.send({ topic, acks: -1, timeout: NEVER_MS, messages });
   await producer.disconnect();
 }
 
 /** Joins the group, commits after each of `count` records, and leaves. Returns them as `partition@offset value`. */
 async function consume(kafka: Kafka, count: number): Promise<string[]> {
-  const consumer = kafka.consumer({ groupId, sessionTimeout: TIMEOUT_MS, maxWaitTimeInMs: 50 });
+  const consumer = kafka.consumer({ groupId, sessionTimeout: NEVER_MS, maxWaitTimeInMs: 50 });
   onTestFinished(() => consumer.disconnect());
   await consumer.subscribe({ topic, fromBeginning: true });
   const records: string[] = [];
@@ -48,11 +47,11 @@ test('a kafkajs consumer group resumes at its committed offsets after a broker r
   const kafka = new Kafka({
     brokers: [address],
     logLevel: logLevel.NOTHING,
-    connectionTimeout: TIMEOUT_MS,
-    requestTimeout: TIMEOUT_MS,
+    connectionTimeout: NEVER_MS,
+    requestTimeout: NEVER_MS,
   });
   const admin = kafka.admin();
-  await admin.createTopics({ topics: [{ topic }], timeout: TIMEOUT_MS, waitForLeaders: false });
+  await admin.createTopics({ topics: [{ topic }], timeout: NEVER_MS, waitForLeaders: false });
   await admin.disconnect();
 
   await produce(kafka, [['a', 'b'], ['c']]);

@@ -12,6 +12,7 @@ import { SystemClock } from '../../src/platform/clock.ts';
 import { Scheduler } from '../../src/platform/scheduler.ts';
 import * as api from '../support/apis.ts';
 import { startTestBroker } from '../support/test-broker.ts';
+import { NEVER_MS } from '../support/timeouts.ts';
 
 const numbers = Array.from({ length: 30_000 }, (_, i) => i);
 const orders = { topics: [{ name: 'orders', numPartitions: 3, replicationFactor: 1 }] };
@@ -46,7 +47,7 @@ describe('a request with thousands of entries', () => {
     const records = buildBatch([{ timestamp: 1, key: null, value: Buffer.from('value') }]);
     const produce = (indexes: readonly number[]) =>
       client.request(api.produce, 9, {
-        ...{ acks: 1, timeoutMs: 1000 },
+        ...{ acks: 1, timeoutMs: NEVER_MS },
         topicData: [{ name: 'orders', partitionData: indexes.map((index) => ({ index, records })) }],
       });
     const answers = await Promise.all([produce(numbers.slice(0, 5000).reverse()), produce([0])]);
@@ -62,7 +63,7 @@ describe('a request with thousands of entries', () => {
     await client.request(api.createTopics, 7, orders);
     const records = buildBatch([{ timestamp: 1, key: null, value: Buffer.alloc(10_000) }]);
     await client.request(api.produce, 9, {
-      ...{ acks: 1, timeoutMs: 1000 },
+      ...{ acks: 1, timeoutMs: NEVER_MS },
       topicData: [{ name: 'orders', partitionData: [{ index: 0, records }] }],
     });
     const partitions = numbers.map(() => ({ partition: 0, fetchOffset: 0, partitionMaxBytes: 1 }));
@@ -129,7 +130,7 @@ describe('a request with thousands of entries', () => {
     const names = numbers.slice(0, 5000).map((i) => `${i}`.padStart(240, 'x'));
     const partition = { partition: 0, fetchOffset: 0, partitionMaxBytes: 1000 };
     const fetched = client.request(api.fetch, 11, {
-      ...{ replicaId: -1, maxWaitMs: 60_000, minBytes: 1, maxBytes: 1000, sessionEpoch: -1 },
+      ...{ replicaId: -1, maxWaitMs: NEVER_MS, minBytes: 1, maxBytes: 1000, sessionEpoch: -1 },
       topics: [{ topic: 'orders', partitions: [partition] }],
       forgottenTopicsData: names.map((topic) => ({ topic, partitions: [] })),
     });
@@ -138,7 +139,7 @@ describe('a request with thousands of entries', () => {
     expect(topics).toHaveLength(names.length);
     const records = buildBatch([{ timestamp: 1, key: null, value: Buffer.from('value') }]);
     await other.request(api.produce, 9, {
-      ...{ acks: 1, timeoutMs: 1000 },
+      ...{ acks: 1, timeoutMs: NEVER_MS },
       topicData: [{ name: 'orders', partitionData: [{ index: 0, records }] }],
     });
     expect((await fetched).responses).toHaveLength(1);

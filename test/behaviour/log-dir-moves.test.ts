@@ -12,12 +12,13 @@ import * as api from '../support/apis.ts';
 import { linesLogger } from '../support/lines-logger.ts';
 import { RawClient } from '../support/raw-client.ts';
 import { startTestBroker } from '../support/test-broker.ts';
+import { NEVER_MS } from '../support/timeouts.ts';
 
 async function produce(client: RawClient, value: string): Promise<void> {
   const records = buildBatch([{ timestamp: Date.now(), key: null, value: Buffer.from(value) }]);
   const { responses } = await client.request(api.produce, 9, {
     acks: -1,
-    timeoutMs: 5000,
+    timeoutMs: NEVER_MS,
     transactionalId: null,
     topicData: [{ name: 'orders', partitionData: [{ index: 0, records }] }],
   });

@@ -7,6 +7,7 @@ import { buildBatch } from '../../protocol/records/builder.ts';
 import * as api from '../support/apis.ts';
 import type { RawClient } from '../support/raw-client.ts';
 import { startTestBroker } from '../support/test-broker.ts';
+import { NEVER_MS } from '../support/timeouts.ts';
 
 async function create(client: RawClient, name: string, numPartitions: number) {
   await client.request(api.createTopics, 7, { topics: [{ name, numPartitions, replicationFactor: 1 }] });
@@ -21,7 +22,7 @@ describe('log dirs', () => {
     const records = buildBatch([{ timestamp: 1, key: null, value: Buffer.alloc(1000) }]);
     await client.request(api.produce, 9, {
       acks: -1,
-      timeoutMs: 1000,
+      timeoutMs: NEVER_MS,
       transactionalId: null,
       topicData: [{ name: 'orders', partitionData: [{ index: 1, records }] }],
     });

@@ -4,6 +4,7 @@ import { buildBatch } from '../../protocol/records/builder.ts';
 import * as api from '../support/apis.ts';
 import type { RawClient } from '../support/raw-client.ts';
 import { startTestBroker } from '../support/test-broker.ts';
+import { NEVER_MS } from '../support/timeouts.ts';
 
 const PARTITIONS = 300;
 const MOST_OPEN = 16;
@@ -30,7 +31,7 @@ async function produceToAll(client: RawClient, round: number): Promise<void> {
   }));
   const { responses } = await client.request(api.produce, 9, {
     acks: -1,
-    timeoutMs: 10_000,
+    timeoutMs: NEVER_MS,
     transactionalId: null,
     topicData: [{ name: 'many', partitionData }],
   });

@@ -19,6 +19,7 @@ import { TokenLogins } from '../../src/security/sasl/token-logins.ts';
 import { startHttp } from '../http/support.ts';
 import * as api from '../support/apis.ts';
 import { authority } from '../support/certificates.ts';
+import { StoppedClock } from '../support/clocks.ts';
 import {
   AUDIENCE,
   ISSUER,
@@ -28,6 +29,7 @@ import {
   startIdentityProvider,
 } from '../support/identity-provider.ts';
 import { startTestBroker, type TestBroker } from '../support/test-broker.ts';
+import { NEVER_MS } from '../support/timeouts.ts';
 
 const MODULE = 'org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required';
 const LISTENER = {
@@ -86,7 +88,7 @@ describe('a listener', () => {
   it('refuses invalid tokens, and logs why without them', async () => {
     const { settings, key, provider } = await withProvider();
     const lines: string[] = [];
-    const samsa = await startTestBroker(settings, undefined, lines);
+    const samsa = await startTestBroker(settings, undefined, lines, { clock: new StoppedClock(Date.now()) });
     for (const [what, token] of Object.entries(invalidTokens(key))) {
       const client = await handshaken(samsa);
       const { authBytes } = await client.request(api.saslAuthenticate, 2, first(token));
@@ -190,7 +192,9 @@ it("the provider's keys are read again for a new key and after some time, and st
 });
 
 it('an address that cannot be read is named without its secrets', async () => {
-  const failure = await readUrl('http://name:secret@127.0.0.1:1/keys?key=secret', { timeoutMs: 5000 }).catch(String);
+  const failure = await readUrl('http://name:secret@127.0.0.1:1/keys?key=secret', { timeoutMs: NEVER_MS }).catch(
+    String,
+  );
   expect(failure).toContain('http://127.0.0.1:1/keys cannot be read');
   expect(failure).not.toContain('secret');
 });

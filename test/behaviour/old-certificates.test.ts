@@ -14,6 +14,7 @@ import { startHttp } from '../http/support.ts';
 import * as api from '../support/apis.ts';
 import { authority, type Issued } from '../support/certificates.ts';
 import { startTestBroker } from '../support/test-broker.ts';
+import { NEVER_MS } from '../support/timeouts.ts';
 
 const ca = authority();
 const old = { digest: 'sha1', rsaBits: 1024 } as const;
@@ -43,7 +44,7 @@ async function start(shown: Issued, more: Record<string, string> = {}) {
 async function clusterIdAt(port: number, tls: ClientTls): Promise<string | null> {
   const connection = await BrokerConnection.open(
     { host: 'localhost', port },
-    { clientId: 'old', sasl: undefined, tls, requestTimeoutMs: 5_000, connectTimeoutMs: 5_000 },
+    { clientId: 'old', sasl: undefined, tls, requestTimeoutMs: NEVER_MS, connectTimeoutMs: NEVER_MS },
     { clock: new SystemClock(), random: systemRandom },
   );
   onTestFinished(() => connection.close());

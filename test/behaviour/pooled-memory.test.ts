@@ -8,6 +8,7 @@ import { Reader } from '../../protocol/wire/reader.ts';
 import * as api from '../support/apis.ts';
 import { encodeFrame, type RawClient } from '../support/raw-client.ts';
 import { startTestBroker } from '../support/test-broker.ts';
+import { NEVER_MS } from '../support/timeouts.ts';
 
 const VERSION = 12;
 const FETCHES = 12;
@@ -17,7 +18,7 @@ async function produce(client: RawClient, value: Buffer): Promise<number> {
   const batch = buildBatch([{ timestamp: 1000, key: null, value }]);
   const { responses } = await client.request(api.produce, 9, {
     acks: -1,
-    timeoutMs: 5000,
+    timeoutMs: NEVER_MS,
     topicData: [{ name: 'orders', partitionData: [{ index: 0, records: batch }] }],
   });
   const { errorCode, baseOffset } = responses[0]!.partitionResponses[0]!;

@@ -5,6 +5,7 @@ import { type BatchOptions, buildBatch, buildLegacy } from '../../protocol/recor
 import * as api from '../support/apis.ts';
 import { encodeFrame, type RawClient } from '../support/raw-client.ts';
 import { startTestBroker } from '../support/test-broker.ts';
+import { NEVER_MS } from '../support/timeouts.ts';
 
 const NOW = Date.now();
 
@@ -27,7 +28,7 @@ async function withTopic(configs: Record<string, string> = {}, settings: Record<
         configs: Object.entries(configs).map(([name, value]) => ({ name, value })),
       },
     ],
-    timeoutMs: 5000,
+    timeoutMs: NEVER_MS,
   });
   expect(created.topics[0]?.errorCode).toBe(ErrorCode.NONE);
   return { samsa, client, topicId: created.topics[0]!.topicId };
@@ -36,7 +37,7 @@ async function withTopic(configs: Record<string, string> = {}, settings: Record<
 async function produce(client: RawClient, records: Buffer, version = 9, acks = -1) {
   const { responses } = await client.request(api.produce, version, {
     acks,
-    timeoutMs: 5000,
+    timeoutMs: NEVER_MS,
     topicData: [{ name: 'orders', partitionData: [{ index: 0, records }] }],
   });
   return responses[0]!.partitionResponses[0]!;
@@ -57,7 +58,7 @@ describe('produce', () => {
     ] as const;
     const { responses } = await client.request(table, version, {
       acks: 1,
-      timeoutMs: 5000,
+      timeoutMs: NEVER_MS,
       topicData: [{ name: 'orders', partitionData: [{ index: 0, records: batch(['a']) }] }],
     });
     expect(responses[0]?.partitionResponses[0]?.errorCode).toBe(ErrorCode.UNSUPPORTED_VERSION);
@@ -68,13 +69,13 @@ describe('produce', () => {
     const byId = async (id: string) => {
       const { responses } = await client.request(api.produce, 13, {
         acks: -1,
-        timeoutMs: 5000,
+        timeoutMs: NEVER_MS,
         topicData: [{ topicId: id, partitionData: [{ index: 0, records: batch(['a']) }] }],
       });
       return responses[0]?.partitionResponses[0]?.errorCode;
     };
     expect(await byId(topicId)).toBe(ErrorCode.NONE);
-    await client.request(api.deleteTopics, 6, { topics: [{ name: 'orders' }], timeoutMs: 5000 });
+    await client.request(api.deleteTopics, 6, { topics: [{ name: 'orders' }], timeoutMs: NEVER_MS });
     expect(await byId(topicId)).toBe(ErrorCode.UNKNOWN_TOPIC_ID);
     await client.request(api.createTopics, 7, { topics: [{ name: 'orders', numPartitions: 1, replicationFactor: 1 }] });
     expect(await byId(topicId)).toBe(ErrorCode.UNKNOWN_TOPIC_ID);
@@ -105,7 +106,7 @@ describe('produce', () => {
     await client.request(api.findCoordinator, 4, { keyType: 0, coordinatorKeys: ['g'] });
     const { responses } = await client.request(api.produce, 9, {
       acks: -1,
-      timeoutMs: 5000,
+      timeoutMs: NEVER_MS,
       topicData: [{ name: '__consumer_offsets', partitionData: [{ index: 0, records: batch(['forged'], {}) }] }],
     });
     expect(responses[0]?.partitionResponses[0]?.errorCode).toBe(ErrorCode.INVALID_TOPIC_EXCEPTION);
@@ -120,7 +121,7 @@ describe('produce', () => {
     const { client } = await withTopic();
     const frame = encodeFrame(api.produce[0], 9, 1, {
       acks: 0,
-      timeoutMs: 5000,
+      timeoutMs: NEVER_MS,
       topicData: [{ name: 'orders', partitionData: [{ index: 0, records: batch(['a', 'b']) }] }],
     });
     const size = Buffer.alloc(4);

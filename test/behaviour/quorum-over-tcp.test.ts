@@ -3,15 +3,19 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { ErrorCode } from '../../protocol/errors.ts';
-import { SystemClock } from '../../src/platform/clock.ts';
+import { SimulatedClock } from '../../src/platform/clock.ts';
 import { NodeFileSystem } from '../../src/platform/files/node-file-system.ts';
 import { nodeNetwork } from '../../src/platform/network/node-network.ts';
 import { systemRandom } from '../../src/platform/random.ts';
 import type { Voters } from '../../src/raft/logged-batch.ts';
+import { defaultRaftConfig } from '../../src/raft/raft-config.ts';
 import { QuorumNode, quorumNetwork, voter } from '../support/quorum-node.ts';
 
+/** It moves only while a test waits for an election, so a slow disk or CPU cannot cause another one. */
+const clock = new SimulatedClock();
+const config = { ...defaultRaftConfig, fetchSnapshotMaxBytes: 1000 };
 const ports = {
-  clock: new SystemClock(),
+  clock,
   random: systemRandom,
   fs: new NodeFileSystem(),
   network: nodeNetwork,
@@ -24,7 +28,7 @@ class Controller extends QuorumNode {
 
   constructor(id: number, directory: string, news: () => void) {
     super({
-      ...{ id, directory, ports, host: '127.0.0.1', port: 0 },
+      ...{ id, directory, ports, config, host: '127.0.0.1', port: 0 },
       listener: {
         onCommitted: ({ frames }) => {
           this.committed.push(...frames.map(String));
@@ -64,7 +68,19 @@ describe('a quorum of three controllers over TCP', () => {
       waiting.push({ isTrue, resolve });
       news();
     });
-  const leader = (): Controller | undefined => controllers.find(({ isLeader }) => isLeader);
+  /** Advances the time until all running controllers follow one leader and have fetched from it. Returns the leader. */
+  const elect = async (): Promise<Controller> => {
+    for (;;) {
+      const running = controllers.filter(({ isRunning }) => isRunning);
+      // No time passes while a controller saves its vote.
+      await Promise.all(running.map(({ raft }) => raft.alone(() => {})));
+      const leader = running.find(({ isLeader }) => isLeader);
+      const follows = ({ raft }: Controller): boolean =>
+        raft.state === 'follower' && raft.epoch === leader?.raft.epoch && raft.highWatermark === leader.raft.nextOffset;
+      if (leader !== undefined && running.every((each) => each === leader || follows(each))) return leader;
+      await clock.advance(2);
+    }
+  };
 
   beforeEach(async () => {
     waiting = [];
@@ -75,19 +91,21 @@ describe('a quorum of three controllers over TCP', () => {
     for (const controller of controllers) await controller.start(voters);
   });
   afterEach(async () => {
-    await Promise.all(controllers.map((controller) => controller.close()));
+    // A leader whose followers have closed waits for the election timeout.
+    let isClosed = false;
+    const closed = Promise.all(controllers.map((controller) => controller.close())).finally(() => (isClosed = true));
+    while (!isClosed) await clock.advance(10);
+    await closed;
     await rm(directory, { recursive: true, force: true });
   });
 
   it('elects a leader, replicates, and goes on when the leader is killed', async () => {
-    await until(() => leader() !== undefined);
-    const first = leader()!;
+    const first = await elect();
     await first.raft.append([Buffer.from('a'), Buffer.from('b')]).committed;
     await until(() => controllers.every(({ committed }) => committed.join() === 'a,b'));
     first.kill();
     const others = controllers.filter((controller) => controller !== first);
-    await until(() => others.some(({ isLeader }) => isLeader));
-    const second = leader()!;
+    const second = await elect();
     expect(second.raft.epoch).toBeGreaterThan(first.raft.epoch);
     await second.raft.append([Buffer.from('c')]).committed;
     await until(() => others.every(({ committed }) => committed.join() === 'a,b,c'));
@@ -95,8 +113,7 @@ describe('a quorum of three controllers over TCP', () => {
   });
 
   it('sends a snapshot in pieces, and the later records, to a controller that joins late', async () => {
-    await until(() => leader() !== undefined);
-    const leading = leader()!;
+    const leading = await elect();
     const late = controllers.find((controller) => controller !== leading)!;
     late.kill();
     const records = Array.from({ length: 300 }, (_, i) => `record ${i}`);
@@ -106,6 +123,7 @@ describe('a quorum of three controllers over TCP', () => {
     await rm(join(directory, String(late.id)), { recursive: true });
     late.committed = [];
     await late.start(voters);
+    await elect();
     await until(() => late.committed.at(-1) === 'behind it');
     expect(late.committed).toEqual([...records, 'behind it']);
     expect(late.loadedSnapshots).toBe(1);
@@ -113,16 +131,17 @@ describe('a quorum of three controllers over TCP', () => {
   });
 
   it('hands over at once when its leader closes', async () => {
-    await until(() => leader() !== undefined);
-    const first = leader()!;
-    await first.close();
+    const first = await elect();
     const others = controllers.filter((controller) => controller !== first);
-    await until(() => others.some(({ isLeader }) => isLeader));
+    await first.close();
     controllers = others;
+    // Time stands still, so no fetch timeout can be the cause.
+    await until(() => others.some(({ raft }) => raft.state !== 'follower' || raft.epoch > first.raft.epoch));
+    expect((await elect()).raft.epoch).toBeGreaterThan(first.raft.epoch);
   });
 
   it('is refused by a node of another cluster, and says so', async () => {
-    await until(() => leader() !== undefined);
+    await elect();
     const network = quorumNetwork('unknown', ports);
     const peer = { id: 1, endpoints: voters[0]!.endpoints };
     const request = { clusterId: 'another', leaderId: 9, leaderEpoch: 1, leaderEndpoints: [], preferredCandidates: [] };

@@ -4,6 +4,7 @@ import { buildBatch } from '../../protocol/records/builder.ts';
 import * as api from '../support/apis.ts';
 import type { RawClient } from '../support/raw-client.ts';
 import { startTestBroker } from '../support/test-broker.ts';
+import { NEVER_MS } from '../support/timeouts.ts';
 
 /** Every third is so small that it is made anew on the spot. */
 function sent(number: number): Buffer {
@@ -15,7 +16,7 @@ function sent(number: number): Buffer {
 async function produce(client: RawClient, number: number): Promise<number> {
   const { responses } = await client.request(api.produce, 9, {
     acks: -1,
-    timeoutMs: 5000,
+    timeoutMs: NEVER_MS,
     topicData: [{ name: 'orders', partitionData: [{ index: 0, records: sent(number) }] }],
   });
   const { errorCode, baseOffset } = responses[0]!.partitionResponses[0]!;
@@ -33,9 +34,7 @@ async function stored(client: RawClient): Promise<BatchView[]> {
   return [...batches(responses[0]!.partitions[0]!.records!)];
 }
 
-it('one connection’s batches keep their order while they are made anew, through a stop too', {
-  timeout: 30_000,
-}, async () => {
+it('one connection’s batches keep their order while they are made anew, through a stop too', async () => {
   const samsa = await startTestBroker();
   const client = await samsa.connect();
   await client.request(api.createTopics, 7, {

@@ -2,19 +2,28 @@
 import { describe, expect, it } from 'vitest';
 import { ErrorCode } from '../../protocol/errors.ts';
 import { batches } from '../../protocol/records/batch.ts';
+import type { MetricFamily } from '../../src/broker/metrics/metric-family.ts';
 import { batch, NOW } from '../log/fixture.ts';
 import * as api from '../support/apis.ts';
+import { StoppedClock } from '../support/clocks.ts';
 import type { RawClient } from '../support/raw-client.ts';
 import { registerSecondBroker, SECOND } from '../support/second-broker.ts';
-import { startTestBroker, WITH_CONTROLLER } from '../support/test-broker.ts';
+import { startTestBrokerOn, WITH_CONTROLLER } from '../support/test-broker.ts';
+import { NEVER_MS } from '../support/timeouts.ts';
 
 const PREFERRED = 0;
 const SHORT_LAG = { 'replica.lag.time.max.ms': '300', 'replica.fetch.wait.max.ms': '300' };
+const SHORT_TIMEOUT_MS = 20;
 const LATEST = -1;
 const EARLIEST = -2;
 
 async function withFollower(settings: Record<string, string> = {}, configs: Record<string, string> = {}) {
-  const samsa = await startTestBroker({ ...WITH_CONTROLLER, 'broker.session.timeout.ms': '3600000', ...settings });
+  const clock = new StoppedClock();
+  const samsa = await startTestBrokerOn(clock, {
+    ...WITH_CONTROLLER,
+    'broker.session.timeout.ms': '3600000',
+    ...settings,
+  });
   const controller = await samsa.connect('CONTROLLER');
   const brokerEpoch = await registerSecondBroker(controller, samsa.broker.clusterId);
   // It has all metadata there will ever be: else the broker's stop would wait for it.
@@ -58,6 +67,13 @@ async function withFollower(settings: Record<string, string> = {}, configs: Reco
     });
     expect(errorCode).toBe(ErrorCode.NONE);
   };
+  /** Lets `SHORT_TIMEOUT_MS` pass once the request waits for the follower. */
+  const timingOut = async <T>(request: Promise<T>): Promise<T> => {
+    const isParked = async () => (await samsa.broker.metrics()).some(hasParked);
+    await expect.poll(isParked, { interval: 5 }).toBe(true);
+    await clock.advance(SHORT_TIMEOUT_MS);
+    return request;
+  };
   /** Makes one of the two brokers the preferred leader, and elects it. */
   const elect = async (first: number, second: number) => {
     await reassign(first, second);
@@ -67,7 +83,11 @@ async function withFollower(settings: Record<string, string> = {}, configs: Reco
     });
     expect(elected.replicaElectionResults[0]!.partitionResult[0]!.errorCode).toBe(ErrorCode.NONE);
   };
-  return { samsa, client, produce, produceTo, follow, reassign, elect };
+  return { samsa, client, clock, timingOut, produce, produceTo, follow, reassign, elect };
+}
+
+function hasParked({ name, samples }: MetricFamily): boolean {
+  return name.endsWith('purgatorysize') && [...samples].some(({ value }) => value > 0);
 }
 
 async function topicIdOf(client: RawClient): Promise<string> {
@@ -95,9 +115,9 @@ describe('a partition with a follower', () => {
   });
 
   it('answers REQUEST_TIMED_OUT with the offset of the records', async () => {
-    const { produce } = await withFollower();
+    const { produce, timingOut } = await withFollower();
     for (const baseOffset of [0, 1]) {
-      expect(await produce(20)).toMatchObject({
+      expect(await timingOut(produce(SHORT_TIMEOUT_MS))).toMatchObject({
         errorCode: ErrorCode.REQUEST_TIMED_OUT,
         baseOffset,
         logStartOffset: 0,
@@ -112,13 +132,14 @@ describe('a partition with a follower', () => {
   });
 
   it('refuses acks=all while the ISR is smaller than min.insync.replicas', async () => {
-    const { client, produce, follow } = await withFollower(SHORT_LAG, { 'min.insync.replicas': '2' });
+    const { client, clock, produce, follow, timingOut } = await withFollower(SHORT_LAG, { 'min.insync.replicas': '2' });
     const isr = async () => {
       const { topics } = await client.request(api.metadata, 12, { topics: [{ name: 'orders' }] });
       return topics[0]!.partitions[0]!.isrNodes;
     };
     // The follower has nothing of it, and leaves the ISR.
-    expect((await produce(20)).errorCode).toBe(ErrorCode.REQUEST_TIMED_OUT);
+    expect((await timingOut(produce(SHORT_TIMEOUT_MS))).errorCode).toBe(ErrorCode.REQUEST_TIMED_OUT);
+    await clock.advance(600);
     await expect.poll(isr).toEqual([1]);
     expect((await produce()).errorCode).toBe(ErrorCode.NOT_ENOUGH_REPLICAS);
     await follow(1);
@@ -130,7 +151,7 @@ describe('a partition with a follower', () => {
   });
 
   it('decides about no transaction while fewer are in sync than min.insync.replicas', async () => {
-    const { samsa, client, follow } = await withFollower({
+    const { samsa, client, clock, follow } = await withFollower({
       ...SHORT_LAG,
       'transaction.state.log.replication.factor': '2',
     });
@@ -144,6 +165,8 @@ describe('a partition with a follower', () => {
     const init = { transactionalId: 'payments', transactionTimeoutMs: 60_000 };
     // The follower has nothing of it, and leaves the ISR.
     const waiting = (await samsa.connect()).request(api.initProducerId, 5, init);
+    await expect.poll(async () => (await follow(0, 0, topics[0]!.topicId)).records?.length).toBeGreaterThan(0);
+    await clock.advance(600);
     await expect
       .poll(
         async () => (await client.request(api.metadata, 12, { topics: [topic] })).topics[0]!.partitions[0]!.isrNodes,
@@ -156,7 +179,7 @@ describe('a partition with a follower', () => {
   });
 
   it('deletes records when the follower has deleted them', async () => {
-    const { client, produce, follow } = await withFollower();
+    const { client, produce, follow, timingOut } = await withFollower();
     const produced = produce();
     await expect.poll(async () => (await follow(0)).records?.length).toBeGreaterThan(0);
     await follow(1);
@@ -168,7 +191,10 @@ describe('a partition with a follower', () => {
       });
       return topics[0]!.partitions[0]!;
     };
-    expect(await deleteAll(20)).toMatchObject({ errorCode: ErrorCode.REQUEST_TIMED_OUT, lowWatermark: 0 });
+    expect(await timingOut(deleteAll(SHORT_TIMEOUT_MS))).toMatchObject({
+      errorCode: ErrorCode.REQUEST_TIMED_OUT,
+      lowWatermark: 0,
+    });
     const deleted = deleteAll(30_000);
     expect((await follow(1)).logStartOffset).toBe(1);
     await follow(1, 1);
@@ -208,7 +234,7 @@ describe('a partition with a follower', () => {
     const { samsa, client, follow, reassign } = await withFollower();
     const consumer = await samsa.connect();
     const waiting = consumer.request(api.fetch, 16, {
-      ...{ maxWaitMs: 600_000, minBytes: 1, sessionEpoch: -1 },
+      ...{ maxWaitMs: NEVER_MS, minBytes: 1, sessionEpoch: -1 },
       topics: [{ topicId: await topicIdOf(client), partitions: [{ partition: 0, partitionMaxBytes: 1000 }] }],
     });
     await follow(0);
@@ -219,7 +245,7 @@ describe('a partition with a follower', () => {
     const fetched = await waiting;
     expect([fetched.responses[0]!.partitions[0], fetched.nodeEndpoints]).toMatchObject([leader, endpoints]);
     const { responses, nodeEndpoints } = await client.request(api.produce, 10, {
-      ...{ acks: 1, timeoutMs: 1000 },
+      ...{ acks: 1, timeoutMs: NEVER_MS },
       topicData: [{ name: 'orders', partitionData: [{ index: 0, records: batch(['v']) }] }],
     });
     expect([responses[0]!.partitionResponses[0], nodeEndpoints]).toMatchObject([leader, endpoints]);

@@ -1,22 +1,29 @@
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { ErrorCode } from '../../protocol/errors.ts';
 import { saltPassword, scramMechanism } from '../../protocol/sasl/scram.ts';
 import { BrokerConnection } from '../../src/client/broker-connection.ts';
 import type { SaslCredentials } from '../../src/client/client-config.ts';
-import { SystemClock } from '../../src/platform/clock.ts';
+import { type Clock, SystemClock } from '../../src/platform/clock.ts';
 import type { ClientTls } from '../../src/platform/network/network.ts';
 import { systemRandom } from '../../src/platform/random.ts';
 import * as api from '../support/apis.ts';
 import { authority } from '../support/certificates.ts';
+import { StoppedClock } from '../support/clocks.ts';
 import { encodeFrame, RawClient } from '../support/raw-client.ts';
 import { startTestBroker } from '../support/test-broker.ts';
+import { NEVER_MS } from '../support/timeouts.ts';
 
 const PLAIN = 'org.apache.kafka.common.security.plain.PlainLoginModule required';
 const ALICE = { mechanism: 'PLAIN', username: 'alice', password: "alice's" } as const;
 /** What a wrong password is answered after. */
 const DELAY_MS = 20;
 
-async function startSasl(settings: Record<string, string> = {}, lines: string[] = [], tls?: ClientTls) {
+async function startSasl(
+  settings: Record<string, string> = {},
+  lines: string[] = [],
+  tls?: ClientTls,
+  clock: Clock = new SystemClock(),
+) {
   const started = await startTestBroker(
     {
       listeners: 'PLAINTEXT://127.0.0.1:0,SASL://127.0.0.1:0',
@@ -28,10 +35,11 @@ async function startSasl(settings: Record<string, string> = {}, lines: string[] 
     },
     undefined,
     lines,
+    { clock },
   );
   const { port } = started.broker.boundListeners.find(({ name }) => name === 'SASL')!;
   const login = async (sasl: SaslCredentials): Promise<BrokerConnection> => {
-    const config = { clientId: 'sasl', tls, requestTimeoutMs: 5_000, connectTimeoutMs: 5_000, sasl };
+    const config = { clientId: 'sasl', tls, requestTimeoutMs: NEVER_MS, connectTimeoutMs: NEVER_MS, sasl };
     const connection = await BrokerConnection.open({ host: '127.0.0.1', port }, config, {
       clock: new SystemClock(),
       random: systemRandom,
@@ -187,7 +195,7 @@ test('an unsupported ApiVersions version between handshake and token closes the 
 });
 
 test('connections that send no valid login are closed without delay and not counted as failed authentications', async () => {
-  const { raw, metric } = await startSasl({ 'connection.failed.authentication.delay.ms': '60000' });
+  const { raw, metric } = await startSasl({ 'connection.failed.authentication.delay.ms': String(NEVER_MS) });
   for (const hex of ['00030000000000010000ffffffff', '03e7000000000001ffff', '6082014a06092a864886f712', '00', '']) {
     const client = await raw();
     await expect(client.sendFrame(Buffer.from(hex, 'hex'))).rejects.toThrow('connection closed');
@@ -241,7 +249,7 @@ test('ACLs are about the user that authenticated', async () => {
     (
       await connection.send(api.createTopics, {
         topics: [{ name, numPartitions: 1, replicationFactor: 1 }],
-        timeoutMs: 5_000,
+        timeoutMs: NEVER_MS,
       })
     ).topics[0]!.errorCode;
   const alice = await login(ALICE);
@@ -261,7 +269,12 @@ test('ACLs are about the user that authenticated', async () => {
 });
 
 test('a session ends after connections.max.reauth.ms unless the same user authenticates again with the same mechanism', async () => {
-  const { raw, metric } = await startSasl({ 'listener.name.sasl.plain.connections.max.reauth.ms': '1100' });
+  const clock = new StoppedClock();
+  const settings = {
+    'listener.name.sasl.plain.connections.max.reauth.ms': '1100',
+    'connection.failed.authentication.delay.ms': '0',
+  };
+  const { raw, metric } = await startSasl(settings, [], undefined, clock);
   const begin = async () => {
     const client = await raw();
     await client.request(api.saslHandshake, 1, { mechanism: 'PLAIN' });
@@ -296,12 +309,10 @@ test('a session ends after connections.max.reauth.ms unless the same user authen
   await oldToken.request(api.saslHandshake, 1, { mechanism: 'PLAIN' });
   expect((await oldToken.request(api.saslAuthenticate, 2, plain('alice', 'changed'))).errorCode).toBe(58);
 
-  await vi.waitFor(
-    async () => {
-      await expect(idle.request(api.metadata, 12, { topics: [] })).rejects.toThrow('connection closed');
-    },
-    { timeout: 5_000, interval: 300 },
-  );
+  await clock.advance(1099);
+  expect((await idle.request(api.metadata, 12, { topics: [] })).brokers).toHaveLength(1);
+  await clock.advance(2);
+  await expect(idle.request(api.metadata, 12, { topics: [] })).rejects.toThrow('connection closed');
   expect(await metric('_successful_authentication_total')).toBe(5);
   expect(await metric('_successful_reauthentication_total')).toBe(1);
   expect(await metric('_failed_reauthentication_total')).toBe(3);
@@ -313,7 +324,7 @@ test('a delegation token authenticates its owner until it expires, and cannot cr
   const alice = await login(ALICE);
   const { hmac, tokenId, errorCode, expiryTimestampMs } = await alice.send(api.createDelegationToken, {
     renewers: [],
-    maxLifetimeMs: 60_000,
+    maxLifetimeMs: NEVER_MS,
   });
   expect(errorCode).toBe(ErrorCode.NONE);
   expect(expiryTimestampMs).toBeGreaterThan(Date.now());

@@ -3,7 +3,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect } from 'node:tls';
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { errorName } from '../../protocol/errors.ts';
 import { encodeRequest } from '../../protocol/frames.ts';
 import { listOffsetsRequest } from '../../protocol/schema/02-list-offsets.ts';
@@ -21,6 +21,7 @@ import { systemRandom } from '../../src/platform/random.ts';
 import { encodePrincipal } from '../../src/security/principal.ts';
 import * as api from '../support/apis.ts';
 import { authority, type Issued } from '../support/certificates.ts';
+import { eventually } from '../support/eventually.ts';
 import { linesLogger } from '../support/lines-logger.ts';
 import { startTestBroker, WITH_CONTROLLER } from '../support/test-broker.ts';
 
@@ -74,7 +75,7 @@ test('automatic balancing uses the certificate of its broker', { tags: 'long' },
   await client.createTopics([{ name: 't', numPartitions: 2, replicationFactor: 1 }]);
   await startTestBroker({ ...secured(2, ca.issue({ CN: 'two' })), ...bootstrap, ...balancing });
   const leaders = async () => (await client.topicMetadata('t')).partitions.map(({ leaderId }) => leaderId).sort();
-  await expect.poll(leaders, { timeout: 60_000 }).toEqual([1, 2]);
+  await expect.poll(leaders).toEqual([1, 2]);
 });
 
 test('a node whose certificate is not trusted waits, and both logs say why', { tags: 'long' }, async () => {
@@ -94,15 +95,12 @@ test('a node whose certificate is not trusted waits, and both logs say why', { t
       () => {},
     );
   });
-  await vi.waitFor(
-    () => {
-      expect(here).toContainEqual(expect.stringContaining("Usually it does not trust this node's certificate"));
-      expect(there).toContainEqual(
-        expect.stringContaining('no authority in ssl.truststore.* has signed its certificate'),
-      );
-    },
-    { timeout: 30_000 },
-  );
+  await eventually(() => {
+    expect(here).toContainEqual(expect.stringContaining("Usually it does not trust this node's certificate"));
+    expect(there).toContainEqual(
+      expect.stringContaining('no authority in ssl.truststore.* has signed its certificate'),
+    );
+  });
   stop.abort(new Error('stopped'));
   await expect(started).rejects.toThrow('stopped');
 });
@@ -144,7 +142,7 @@ test('a controller alone shows its renewed certificate', { tags: 'long' }, async
   const resource = { resourceType: ConfigResource.BROKER, resourceName: '1', configs };
   const { responses } = await client.send(api.incrementalAlterConfigs, { resources: [resource] });
   expect(responses).toMatchObject([{ errorCode: 0 }]);
-  await vi.waitFor(async () => expect(await shown()).toBe(new X509Certificate(after.cert).serialNumber));
+  await eventually(async () => expect(await shown()).toBe(new X509Certificate(after.cert).serialNumber));
 });
 
 test('a node without permission is named in the log', async () => {

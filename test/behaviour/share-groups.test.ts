@@ -57,7 +57,7 @@ it('a client reaches only its groups and topics, and never the share coordinator
   await admin.request(api.createAcls, 3, { creations });
   await admin.request(heartbeat, 1, join('read', 'secret'));
   const assigned = async () => (await admin.request(heartbeat, 1, join('read', 'secret'))).assignment?.topicPartitions;
-  await expect.poll(assigned, { interval: 5, timeout: 20_000 }).toHaveLength(1);
+  await expect.poll(assigned, { interval: 5 }).toHaveLength(1);
   const client = await (await samsa.restart(STANDARD)).connect();
   await client.request(api.findCoordinator, 4, { coordinatorKeys: ['mine'] });
 

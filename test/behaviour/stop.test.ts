@@ -1,4 +1,4 @@
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { codec } from '../../protocol/codec.ts';
 import { ErrorCode } from '../../protocol/errors.ts';
 import { responseHeader } from '../../protocol/schema/response-header.ts';
@@ -11,8 +11,10 @@ import { SystemClock } from '../../src/platform/clock.ts';
 import { MemoryFileSystem } from '../../src/platform/files/memory-file-system.ts';
 import { silentLogger } from '../../src/platform/logging/logger.ts';
 import * as api from '../support/apis.ts';
+import { eventually } from '../support/eventually.ts';
 import { encodeFrame, type RawClient } from '../support/raw-client.ts';
 import { startTestBroker } from '../support/test-broker.ts';
+import { NEVER_MS } from '../support/timeouts.ts';
 
 const COMMITS = 200;
 
@@ -32,7 +34,7 @@ function join(client: RawClient, memberId: string) {
   return pipelined(client, api.joinGroup, 9, {
     groupId: 'workers',
     memberId,
-    sessionTimeoutMs: 30_000,
+    sessionTimeoutMs: NEVER_MS,
     rebalanceTimeoutMs: 60_000,
     protocolType: 'consumer',
     protocols: [{ name: 'range', metadata: Buffer.alloc(0) }],
@@ -95,7 +97,7 @@ describe('a stop', () => {
     const { config } = loadBrokerConfig({ set: ['listeners=PLAINTEXT://127.0.0.1:0', 'log.dirs=/data'] });
     const broker = await Broker.start({ config, logger: silentLogger, fs: new MemoryFileSystem(), clock });
     // For a moment there may be none, between a late timer and the next one.
-    await vi.waitFor(() => expect(clock.size).toBeGreaterThan(0));
+    await eventually(() => expect(clock.size).toBeGreaterThan(0));
     await broker.stop();
     expect(clock.size).toBe(0);
   });

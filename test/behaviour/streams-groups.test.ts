@@ -1,9 +1,10 @@
 /** Streams groups (KIP-1071) over the wire. Expected errors and messages are those of Apache Kafka. */
-import { expect, it, vi } from 'vitest';
+import { expect, it } from 'vitest';
 import { ErrorCode } from '../../protocol/errors.ts';
 import { AclOperation, CLUSTER_NAME, ResourceType } from '../../src/metadata/image/acls.ts';
 import { ConfigResource } from '../../src/metadata/image/image.ts';
 import * as api from '../support/apis.ts';
+import { eventually } from '../support/eventually.ts';
 import { startTestBroker } from '../support/test-broker.ts';
 
 const [LITERAL, PREFIXED, DENY, ALLOW] = [3, 4, 2, 3];
@@ -35,8 +36,6 @@ async function start(settings: Readonly<Record<string, string>> = {}, replicatio
   return { client, join, deny, describe };
 }
 
-const soon = <T>(check: () => Promise<T>) => vi.waitFor(check, { timeout: 20_000, interval: 5 });
-
 it('the broker creates internal topics, with a permission for them alone, and then assigns tasks', async () => {
   const { client, join, deny, describe } = await start(WITH_ACLS);
   await deny(AclOperation.CREATE, ResourceType.CLUSTER, CLUSTER_NAME);
@@ -44,7 +43,9 @@ it('the broker creates internal topics, with a permission for them alone, and th
     activeTasks: [],
     status: [{ statusCode: 3, statusDetail: 'Internal topics are missing: store' }],
   });
-  await soon(async () => expect(await join(0)).toMatchObject({ activeTasks: [{ partitions: [0, 1] }], status: [] }));
+  await eventually(async () =>
+    expect(await join(0)).toMatchObject({ activeTasks: [{ partitions: [0, 1] }], status: [] }),
+  );
   expect(await describe()).toMatchObject({
     groupState: 'Stable',
     topology: { subtopologies: [{ stateChangelogTopics: [{ name: 'store', partitions: 2 }] }] },
@@ -59,7 +60,9 @@ it('the broker creates internal topics, with a permission for them alone, and th
 it('members hear why a topic cannot be created', async () => {
   const { join } = await start({}, 3);
   const statusDetail = expect.stringMatching(/^Internal topics are missing: store; Creation failed: store \(.*replica/);
-  await soon(async () => expect(await join()).toMatchObject({ status: [{ statusDetail }], heartbeatIntervalMs: 5000 }));
+  await eventually(async () =>
+    expect(await join()).toMatchObject({ status: [{ statusDetail }], heartbeatIntervalMs: 5000 }),
+  );
 });
 
 it('clients need permissions for the group and for all its topics', async () => {

@@ -2,10 +2,13 @@
 import { describe, expect, it } from 'vitest';
 import { ErrorCode } from '../../protocol/errors.ts';
 import { buildBatch } from '../../protocol/records/builder.ts';
+import { type Clock, SystemClock } from '../../src/platform/clock.ts';
 import { startHttp } from '../http/support.ts';
 import * as api from '../support/apis.ts';
+import { StoppedClock } from '../support/clocks.ts';
 import type { RawClient } from '../support/raw-client.ts';
-import { startTestBroker } from '../support/test-broker.ts';
+import { startTestBroker, startTestBrokerOn } from '../support/test-broker.ts';
+import { NEVER_MS } from '../support/timeouts.ts';
 
 const HOUR_MS = 3_600_000;
 /** A client with a quota of one byte a second may take 3,600 bytes at once. */
@@ -24,11 +27,16 @@ function create(client: RawClient, name: string, numPartitions: number, version 
 function produce(client: RawClient, bytes: number, clientId?: string) {
   const records = buildBatch([{ timestamp: 1000, key: null, value: Buffer.alloc(bytes) }]);
   const topicData = [{ name: 'orders', partitionData: [{ index: 0, records }] }];
-  return client.request(api.produce, 9, { acks: -1, timeoutMs: 5000, topicData }, clientId);
+  return client.request(api.produce, 9, { acks: -1, timeoutMs: NEVER_MS, topicData }, clientId);
 }
 
-async function withQuota(key: string, value: number, settings: Record<string, string> = LONG_WINDOWS) {
-  const samsa = await startTestBroker(settings);
+async function withQuota(
+  key: string,
+  value: number,
+  settings: Record<string, string> = LONG_WINDOWS,
+  clock: Clock = new SystemClock(),
+) {
+  const samsa = await startTestBrokerOn(clock, settings);
   const admin = await samsa.connect();
   await create(admin, 'orders', 1);
   await setQuota(admin, 'client-id', 'raw', key, value);
@@ -119,7 +127,7 @@ describe('a client that changes too many partitions', () => {
   const RATE = 0.1;
 
   it('is refused, in every way to change them', async () => {
-    const { samsa, client } = await withQuota('controller_mutation_rate', RATE);
+    const { samsa, client } = await withQuota('controller_mutation_rate', RATE, LONG_WINDOWS, new StoppedClock());
     expect(await create(client, 'large', 20)).toMatchObject({ throttleTimeMs: 0, topics: [{ errorCode: 0 }] });
     const refused = [{ errorCode: ErrorCode.THROTTLING_QUOTA_EXCEEDED }];
     const created = await create(client, 'next', 1);
@@ -133,7 +141,7 @@ describe('a client that changes too many partitions', () => {
   });
 
   it('is only delayed if its version cannot be refused', async () => {
-    const { client } = await withQuota('controller_mutation_rate', RATE);
+    const { client } = await withQuota('controller_mutation_rate', RATE, LONG_WINDOWS, new StoppedClock());
     expect(await create(client, 'large', 20, 5)).toMatchObject({ throttleTimeMs: 189_000, topics: [{ errorCode: 0 }] });
   });
 });

@@ -4,7 +4,7 @@ import { connect as connectTcp } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect, type TLSSocket } from 'node:tls';
-import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { ErrorCode } from '../../protocol/errors.ts';
 import { BrokerConnection } from '../../src/client/broker-connection.ts';
 import { loadBrokerConfig } from '../../src/config/load-broker-config.ts';
@@ -13,8 +13,10 @@ import type { ClientTls } from '../../src/platform/network/network.ts';
 import { systemRandom } from '../../src/platform/random.ts';
 import * as api from '../support/apis.ts';
 import { authority, type Issued } from '../support/certificates.ts';
+import { eventually } from '../support/eventually.ts';
 import type { RawClient } from '../support/raw-client.ts';
 import { startTestBroker } from '../support/test-broker.ts';
+import { NEVER_MS } from '../support/timeouts.ts';
 
 const ca = authority();
 const broker = ca.issue({ CN: 'broker' });
@@ -49,7 +51,7 @@ async function startTls(settings: Record<string, string> = {}, lines: string[] =
     const connection = await BrokerConnection.open(
       { host: 'localhost', port },
       {
-        ...{ clientId: 'tls', sasl: undefined, requestTimeoutMs: 5_000, connectTimeoutMs: 5_000 },
+        ...{ clientId: 'tls', sasl: undefined, requestTimeoutMs: NEVER_MS, connectTimeoutMs: NEVER_MS },
         tls: { ca: ca.cert, ...shown, verifiesHostName: true, ...tls },
       },
       { clock: new SystemClock(), random: systemRandom },
@@ -128,7 +130,7 @@ test('the name in a certificate is the principal that ACLs are about', async () 
     (
       await connection.send(api.createTopics, {
         topics: [{ name: 't', numPartitions: 1, replicationFactor: 1 }],
-        timeoutMs: 5_000,
+        timeoutMs: NEVER_MS,
       })
     ).topics[0]!.errorCode;
   expect(await create(await open())).toBe(ErrorCode.TOPIC_AUTHORIZATION_FAILED);
@@ -159,7 +161,7 @@ test('plain text sent to a TLS listener closes the connection, and is counted', 
   const closed = new Promise((resolve) => socket.once('close', resolve));
   socket.write(Buffer.from('00000014001200030000000100036b6166', 'hex'));
   await closed;
-  await vi.waitFor(() =>
+  await eventually(() =>
     expect(lines).toContainEqual(
       expect.stringContaining('the client does not speak TLS; a Kafka client needs security.protocol=SSL'),
     ),
@@ -200,7 +202,7 @@ test('a changed keystore file applies to new connections after its config is alt
   await writeFile(location, renewed.key + renewed.cert);
   expect(await shown()).toBe(before);
   expect((await alter()).errorCode).toBe(ErrorCode.NONE);
-  await vi.waitFor(async () => expect(await shown()).not.toBe(before));
+  await eventually(async () => expect(await shown()).not.toBe(before));
   const after = await shown();
 
   await writeFile(location, 'no certificate');
@@ -236,7 +238,7 @@ describe('an altered certificate', () => {
       expect([errorCode, errorMessage]).toEqual([ErrorCode.NONE, null]);
       const { serialNumber } = new X509Certificate(certificate.cert);
       // The certificate is for other names than the client asks for.
-      await vi.waitFor(async () => expect(await serialShown(port, false)).toBe(serialNumber));
+      await eventually(async () => expect(await serialShown(port, false)).toBe(serialNumber));
     } else {
       expect(errorCode).toBe(ErrorCode.INVALID_REQUEST);
       expect(errorMessage).toContain(refusal);
@@ -251,10 +253,10 @@ test('a keystore that is no longer altered is that of the configuration again', 
   const admin = await plain('PLAINTEXT');
   const before = await serialShown(port);
   expect((await alterKeystore(admin, await keystoreFile(ca.issue({ CN: 'broker' })))).errorCode).toBe(ErrorCode.NONE);
-  await vi.waitFor(async () => expect(await serialShown(port)).not.toBe(before));
+  await eventually(async () => expect(await serialShown(port)).not.toBe(before));
   const answer = await alterKeystore(admin, null);
   expect([answer.errorCode, answer.errorMessage]).toEqual([ErrorCode.NONE, null]);
-  await vi.waitFor(async () => expect(await serialShown(port)).toBe(before));
+  await eventually(async () => expect(await serialShown(port)).toBe(before));
 });
 
 test('an altered keystore also applies after a restart', async () => {
@@ -264,5 +266,5 @@ test('an altered keystore also applies after a restart', async () => {
   expect(errorCode).toBe(ErrorCode.NONE);
   const { broker: again } = await restart();
   const { port } = again.boundListeners.find(({ name }) => name === 'SSL')!;
-  await vi.waitFor(async () => expect(await serialShown(port)).toBe(new X509Certificate(renewed.cert).serialNumber));
+  await eventually(async () => expect(await serialShown(port)).toBe(new X509Certificate(renewed.cert).serialNumber));
 });

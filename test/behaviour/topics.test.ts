@@ -5,8 +5,10 @@ import { ErrorCode } from '../../protocol/errors.ts';
 import { brokerHandlers } from '../../src/handlers/table.ts';
 import { NEW_CLUSTER_VERSION } from '../../src/metadata/releases.ts';
 import * as api from '../support/apis.ts';
+import { StoppedClock } from '../support/clocks.ts';
 import { encodeFrame } from '../support/raw-client.ts';
-import { startTestBroker } from '../support/test-broker.ts';
+import { startTestBroker, startTestBrokerOn } from '../support/test-broker.ts';
+import { NEVER_MS } from '../support/timeouts.ts';
 
 describe('metadata', () => {
   it('that auto-creates a topic answers with the finished topic', async () => {
@@ -52,7 +54,7 @@ describe('metadata', () => {
       other.request(api.createTopics, 7, { topics: [{ name, numPartitions: 1, replicationFactor: 1 }] });
     await create('orders');
     const partitions = [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 1000 }];
-    const waiting = { maxWaitMs: 60_000, minBytes: 1, sessionEpoch: -1, topics: [{ topic: 'orders', partitions }] };
+    const waiting = { maxWaitMs: NEVER_MS, minBytes: 1, sessionEpoch: -1, topics: [{ topic: 'orders', partitions }] };
     const fetched = client.request(api.fetch, 12, waiting);
     const asked = client.request(api.metadata, 12, { topics: [{ name: 'later' }] });
     await create('later');
@@ -176,7 +178,7 @@ describe('coordinators', () => {
     expect(found.coordinators).toMatchObject([{ key: 'g', errorCode: 0, nodeId: 1, port: samsa.port }]);
     const joined = await client.request(api.joinGroup, 3, {
       groupId: 'g',
-      sessionTimeoutMs: 10_000,
+      sessionTimeoutMs: NEVER_MS,
       rebalanceTimeoutMs: 10_000,
       protocolType: 'consumer',
       protocols: [{ name: 'range', metadata: Buffer.from('m') }],
@@ -185,17 +187,16 @@ describe('coordinators', () => {
   });
 
   it('rebalance a first member without waiting 3 s', async () => {
-    const client = await (await startTestBroker()).connect();
+    const client = await (await startTestBrokerOn(new StoppedClock())).connect();
     await client.request(api.findCoordinator, 4, { keyType: 0, coordinatorKeys: ['g'] });
-    const started = performance.now();
-    await client.request(api.joinGroup, 3, {
+    const joined = await client.request(api.joinGroup, 3, {
       groupId: 'g',
-      sessionTimeoutMs: 10_000,
+      sessionTimeoutMs: NEVER_MS,
       rebalanceTimeoutMs: 10_000,
       protocolType: 'consumer',
       protocols: [{ name: 'range', metadata: Buffer.from('m') }],
     });
-    expect(performance.now() - started).toBeLessThan(2900);
+    expect(joined).toMatchObject({ errorCode: 0, generationId: 1 });
   });
 
   it('keep commit metadata, also over a restart', async () => {

@@ -6,6 +6,7 @@ import { type BatchOptions, buildBatch } from '../../protocol/records/builder.ts
 import * as api from '../support/apis.ts';
 import type { RawClient } from '../support/raw-client.ts';
 import { sharedBrokers, type TestBroker } from '../support/test-broker.ts';
+import { NEVER_MS } from '../support/timeouts.ts';
 
 /** Clients of these versions have added the partition to the transaction before, or let the broker add it. */
 const ADDED_BEFORE = 11;
@@ -32,7 +33,7 @@ async function produce(client: RawClient, value: string, options: Produced = {})
   const producer = { producerId: 7, producerEpoch: 0, baseSequence: 0, isTransactional: true, ...more };
   const batch = buildBatch([{ timestamp: 1000, key: null, value: Buffer.from(value) }], producer);
   const { responses } = await client.request(api.produce, version, {
-    ...{ transactionalId, acks: -1, timeoutMs: 5000 },
+    ...{ transactionalId, acks: -1, timeoutMs: NEVER_MS },
     topicData: [{ name: 'orders', partitionData: [{ index: partition, records: batch }] }],
   });
   return errorName(responses[0]!.partitionResponses[0]!.errorCode);
@@ -123,7 +124,7 @@ describe('a partition in a transaction', () => {
   it('wakes read_committed consumers at its end, even if they wait for many bytes', async () => {
     const { samsa, client } = await withTopic({ 'transaction.partition.verification.enable': 'false' });
     await produce(client, 'x'.repeat(5000));
-    const consuming = consume(await samsa.connect(), 1, { minBytes: 3000, maxWaitMs: 60_000 });
+    const consuming = consume(await samsa.connect(), 1, { minBytes: 3000, maxWaitMs: NEVER_MS });
     // The fetch waits when a later request of another connection is answered.
     await producers(client);
     await end(client, { producerEpoch: 1 });
@@ -175,7 +176,7 @@ describe('a transactional batch', () => {
         ...{ producerId, producerEpoch: 0, baseSequence: 0, isTransactional: true },
       });
     const { responses } = await client.request(api.produce, ADDED_BEFORE, {
-      ...{ transactionalId: 'tx', acks: -1, timeoutMs: 5000 },
+      ...{ transactionalId: 'tx', acks: -1, timeoutMs: NEVER_MS },
       topicData: [
         {
           name: 'orders',

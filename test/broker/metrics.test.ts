@@ -4,6 +4,7 @@ import { SystemClock } from '../../src/platform/clock.ts';
 import { MemoryFileSystem } from '../../src/platform/files/memory-file-system.ts';
 import * as api from '../support/apis.ts';
 import { RawClient } from '../support/raw-client.ts';
+import { NEVER_MS } from '../support/timeouts.ts';
 import { turnsOfTheLoop } from '../support/turns.ts';
 
 /** Each look at it takes a while. */
@@ -57,7 +58,7 @@ describe('metrics', () => {
     await first.request(api.findCoordinator, 3, { key: 'g', keyType: 0 });
     const join = (client: RawClient, memberId = '') =>
       client.request(api.joinGroup, 3, {
-        ...{ groupId: 'g', sessionTimeoutMs: 30_000, rebalanceTimeoutMs: 30_000, memberId },
+        ...{ groupId: 'g', sessionTimeoutMs: NEVER_MS, rebalanceTimeoutMs: 30_000, memberId },
         ...{ protocolType: 'consumer', protocols: [{ name: 'range', metadata: Buffer.alloc(0) }] },
       });
     const { memberId, generationId } = await join(first);
@@ -82,7 +83,7 @@ describe('metrics', () => {
     const waiting = () => sample(broker, purgatory, { delayedoperation: 'Fetch' });
     const client = broker.localClient();
     await client.createTopics([{ name: 't', numPartitions: 1 }]);
-    const fetched = client.fetch({ partitions: [{ topic: 't', partition: 0, offset: 0 }], maxWaitMs: 30_000 });
+    const fetched = client.fetch({ partitions: [{ topic: 't', partition: 0, offset: 0 }], maxWaitMs: NEVER_MS });
     await expect.poll(waiting).toBe(1);
     await client.produce('t', [{ value: 'x' }]);
     await fetched;

@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { NodeConnections } from '../../src/broker/nodes/node-connections.ts';
 import type { BrokerConnection } from '../../src/client/broker-connection.ts';
 import { loadBrokerConfig } from '../../src/config/load-broker-config.ts';
@@ -10,10 +10,12 @@ import { SystemClock } from '../../src/platform/clock.ts';
 import { systemRandom } from '../../src/platform/random.ts';
 import * as api from '../support/apis.ts';
 import { authority, type Issued } from '../support/certificates.ts';
+import { eventually } from '../support/eventually.ts';
 import { linesLogger } from '../support/lines-logger.ts';
 import { startTestBroker } from '../support/test-broker.ts';
+import { NEVER_MS } from '../support/timeouts.ts';
 
-const CLIENT = { clientId: 'node-2', requestTimeoutMs: 5_000 };
+const CLIENT = { clientId: 'node-2', requestTimeoutMs: NEVER_MS };
 const PLAIN = 'org.apache.kafka.common.security.plain.PlainLoginModule required';
 const SCRAM = 'org.apache.kafka.common.security.scram.ScramLoginModule required';
 
@@ -151,7 +153,7 @@ test('a certificate that the other node does not trust: both logs say it', async
   const connect = connectionsWith(ssl(untrusted, ca.cert), here).connections.to('NODES', CLIENT);
   await expect(connect(address)).rejects.toThrow(ConnectionError);
   expect(here).toEqual([expect.stringContaining("Usually it does not trust this node's certificate")]);
-  await vi.waitFor(() =>
+  await eventually(() =>
     expect(there).toContainEqual(
       expect.stringContaining('no authority in ssl.truststore.* has signed its certificate'),
     ),

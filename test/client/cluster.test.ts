@@ -12,15 +12,16 @@ import { Producer } from '../../src/client/producer.ts';
 import { startBroker } from '../../src/index.ts';
 import { ConnectionError } from '../../src/net/client-socket.ts';
 import { AdjustableClock } from '../../src/platform/adjustable-clock.ts';
-import { SimulatedClock, SystemClock } from '../../src/platform/clock.ts';
+import { SimulatedClock } from '../../src/platform/clock.ts';
 import { systemRandom } from '../../src/platform/random.ts';
+import { TimerDrivenClock } from '../support/clocks.ts';
 import { startTestBroker } from '../support/test-broker.ts';
 
 function clusterAt(port: number, properties: Record<string, string> = {}, open?: OpenBroker): Cluster {
   const all = new Map(Object.entries({ 'bootstrap.servers': `127.0.0.1:${port}`, ...properties }));
   const cluster = new Cluster(
     clientConfig(all, () => ''),
-    { clock: new SystemClock(), random: systemRandom },
+    { clock: new TimerDrivenClock(), random: systemRandom },
     open,
   );
   onTestFinished(() => cluster.close());

@@ -1,5 +1,5 @@
 /** Our consumer with the protocol of KIP-848, and its choice of the protocol. */
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { ErrorCode } from '../../protocol/errors.ts';
 import { leaveGroupRequest, leaveGroupResponse } from '../../protocol/schema/13-leave-group.ts';
 import { clientConfig } from '../../src/client/client-config.ts';
@@ -9,6 +9,7 @@ import { GroupConsumer } from '../../src/client/groups/group-consumer.ts';
 import { GroupMember } from '../../src/client/groups/group-member.ts';
 import { findGroup } from '../../src/client/groups/groups.ts';
 import { systemRandom } from '../../src/platform/random.ts';
+import { eventually } from '../support/eventually.ts';
 import { startTestBroker } from '../support/test-broker.ts';
 import { type Before, watchedClient } from '../support/watched-client.ts';
 import { FastClock, member, newcomer, nextTurn, read } from './group-consumers.ts';
@@ -149,10 +150,7 @@ test('heartbeats go on after the coordinator was away, and end with an error tha
     request === HEARTBEAT && errors.length > 0 ? Promise.resolve({ errorCode: errors.shift() }) : undefined,
   );
   errors.push(ErrorCode.NOT_COORDINATOR, ErrorCode.GROUP_AUTHORIZATION_FAILED);
-  await vi.waitFor(
-    () => expect(consumer.poll()).rejects.toMatchObject({ error: 'GROUP_AUTHORIZATION_FAILED' }),
-    20_000,
-  );
+  await eventually(() => expect(consumer.poll()).rejects.toMatchObject({ error: 'GROUP_AUTHORIZATION_FAILED' }));
   await consumer.close();
   cluster.close();
 });

@@ -6,6 +6,7 @@ import { committedOffsets } from '../../src/client/groups/committed-offsets.ts';
 import { GroupConsumer } from '../../src/client/groups/group-consumer.ts';
 import { Producer } from '../../src/client/producer.ts';
 import { systemRandom } from '../../src/platform/random.ts';
+import { eventually } from '../support/eventually.ts';
 import { startTestBroker } from '../support/test-broker.ts';
 import { FastClock, member, newcomer, nextTurn, ONLY, PROTOCOLS, read } from './group-consumers.ts';
 
@@ -19,10 +20,10 @@ test.each(PROTOCOLS)('%s: a consumer that is closed during a rebalance leaves th
   const second = new GroupConsumer(cluster, { groupId: 'g', topics: ['t'], offsetReset: 'earliest' });
   await second.poll();
   await second.close();
-  await vi.waitFor(async () => {
+  await eventually(async () => {
     await consumer.poll();
     expect(consumer.assignment()).toHaveLength(1);
-  }, 10_000);
+  });
   await consumer.close();
   cluster.close();
 });
@@ -39,7 +40,7 @@ test.each(PROTOCOLS)('%s: an unavailable coordinator is reported once, and readi
   for (const troubles of [0, 1, 1]) {
     clock.skippedMs += 6000;
     await client.produce('t', [{ value: 'b' }]);
-    expect((await consumer.poll()).flatMap(({ messages }) => messages)).toHaveLength(1);
+    expect(await read(consumer)).toHaveLength(1);
     expect(onTrouble).toHaveBeenCalledTimes(troubles);
   }
   // Retries would begin with 50 ms. Heartbeats wait longer.
@@ -60,7 +61,7 @@ test.each(PROTOCOLS)('%s: a commit that fails permanently is reported, and readi
   clock.skippedMs = 6000;
   await client.produce('t', [{ value: 'b' }]);
   await expect(consumer.poll()).rejects.toThrow(expect.objectContaining({ error: 'GROUP_AUTHORIZATION_FAILED' }));
-  expect((await consumer.poll()).flatMap(({ messages }) => messages)).toHaveLength(1);
+  expect(await read(consumer)).toHaveLength(1);
   refusals = 0;
   await consumer.close();
   cluster.close();
@@ -80,8 +81,9 @@ test('classic: a member that starts at the latest offset gets records written be
     'latest',
   );
   expect(await consumer.poll()).toEqual([]);
+  await eventually(() => expect(answer).toBeDefined());
   answer!(undefined);
-  await vi.waitFor(() => expect(consumer.assignment()).toMatchObject([{ offset: 1 }]), 10_000);
+  await eventually(() => expect(consumer.assignment()).toMatchObject([{ offset: 1 }]));
   await client.produce('t', [{ value: 'b' }]);
   expect((await read(consumer)).map(({ value }) => String(value))).toEqual(['b']);
   await consumer.close();
@@ -91,7 +93,11 @@ test('classic: a member that starts at the latest offset gets records written be
 test.each(PROTOCOLS)(
   '%s: a deleted topic does not prevent reading and committing of other topics',
   async (protocol) => {
-    const { consumer, cluster, clock, client } = await newcomer(protocol, () => undefined, ['gone', 't']);
+    const requests: string[] = [];
+    const { consumer, cluster, clock, client } = await newcomer(protocol, (request) => void requests.push(request), [
+      'gone',
+      't',
+    ]);
     await client.produce('gone', [{ value: 'a' }]);
     const seen = new Set<string>();
     while (seen.size < 2) for (const { topic } of await read(consumer)) seen.add(topic);
@@ -101,9 +107,10 @@ test.each(PROTOCOLS)(
       await client.produce('t', [{ value }]);
       expect((await read(consumer)).map((message) => String(message.value))).toEqual([value]);
     }
-    const startMs = clock.monotonic();
+    requests.length = 0;
     await consumer.close();
-    expect(clock.monotonic() - startMs).toBeLessThan(1000);
+    // The commit is not retried for the deleted topic.
+    expect(requests.filter((request) => request === 'OffsetCommitRequest')).toHaveLength(1);
     const committed = await committedOffsets(cluster, 'g', null);
     expect(committed.get('t-0')?.offset).toBe(3);
     cluster.close();
@@ -161,10 +168,7 @@ test('classic: partitions of the previous generation are neither fetched nor com
     return request === 'OffsetFetchRequest' ? Promise.resolve(refused) : undefined;
   });
   isRebalancing = true;
-  await vi.waitFor(
-    () => expect(consumer.poll()).rejects.toMatchObject({ error: 'GROUP_AUTHORIZATION_FAILED' }),
-    10_000,
-  );
+  await eventually(() => expect(consumer.poll()).rejects.toMatchObject({ error: 'GROUP_AUTHORIZATION_FAILED' }));
   expect(consumer.assignment()).toEqual([]);
   requests.length = 0;
   await consumer.close();
@@ -183,7 +187,7 @@ test('classic: a coordinator that is away for a while ends no member', async () 
   });
   refusals = 1;
   beats = 0;
-  await vi.waitFor(() => expect([refusals, beats > 0]).toEqual([0, true]), 10_000);
+  await eventually(() => expect([refusals, beats > 0]).toEqual([0, true]));
   await expect(consumer.poll()).resolves.toBeDefined();
   await consumer.close();
   cluster.close();
@@ -209,7 +213,7 @@ test('classic: a heartbeat under way at the close is the last one', async () => 
       answer = resolve;
     });
   });
-  await vi.waitFor(() => expect(beats).toBe(1), 10_000);
+  await eventually(() => expect(beats).toBe(1));
   await consumer.close();
   const after = vi.spyOn(cluster.ports.clock, 'after');
   cluster.close();
@@ -226,7 +230,7 @@ test('classic: a member sends heartbeats during a rebalance even if it is not po
     beats++;
     return Promise.resolve({ errorCode: ErrorCode.REBALANCE_IN_PROGRESS });
   });
-  await vi.waitFor(() => expect(beats).toBeGreaterThan(2), 10_000);
+  await eventually(() => expect(beats).toBeGreaterThan(2));
   await consumer.close();
   cluster.close();
 });
@@ -259,7 +263,7 @@ test.each(PROTOCOLS)('%s: a failed join is reported by the next poll', async (pr
     });
   });
   expect(await consumer.poll()).toEqual([]);
-  await vi.waitFor(() => expect(answer).toBeDefined(), 10_000);
+  await eventually(() => expect(answer).toBeDefined());
   answer!(refused);
   await nextTurn();
   await expect(read(consumer)).rejects.toThrow(expect.objectContaining({ error: 'GROUP_AUTHORIZATION_FAILED' }));
@@ -281,7 +285,7 @@ test('classic: a close in the middle of a join leaves no heartbeat behind', asyn
     });
   });
   expect(await consumer.poll()).toEqual([]);
-  await vi.waitFor(() => expect(answer).toBeDefined(), 10_000);
+  await eventually(() => expect(answer).toBeDefined());
   await consumer.close();
   cluster.close();
   expect(clock.waiting.size).toBe(0);

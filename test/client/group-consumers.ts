@@ -1,7 +1,7 @@
 /** Consumers of groups for tests, in either protocol. */
 import { expect, vi } from 'vitest';
 import { GroupConsumer } from '../../src/client/groups/group-consumer.ts';
-import { type Clock, SystemClock } from '../../src/platform/clock.ts';
+import { TimerDrivenClock } from '../support/clocks.ts';
 import { startTestBroker } from '../support/test-broker.ts';
 import { type Before, watchedClient } from '../support/watched-client.ts';
 
@@ -11,8 +11,8 @@ type Protocol = (typeof PROTOCOLS)[number];
 /** The settings of a broker with which consumers choose a protocol. */
 export const ONLY = { classic: { 'group.coordinator.rebalance.protocols': 'classic' }, consumer: {} };
 
-/** What takes seconds is thirty times as fast: a heartbeat each tenth of a second. */
-export class FastClock extends SystemClock implements Clock {
+/** Heartbeats are thirty times as frequent. Timeouts, which are longer, keep their length. */
+export class FastClock extends TimerDrivenClock {
   /** Added to the time that has passed. */
   skippedMs = 0;
 
@@ -25,7 +25,7 @@ export class FastClock extends SystemClock implements Clock {
   override after(delayMs: number, callback: () => void) {
     const key = {};
     this.waiting.add(key);
-    const timer = super.after(delayMs < 1000 ? delayMs : delayMs / 30, () => {
+    const timer = super.after(delayMs < 1000 || delayMs > 5000 ? delayMs : delayMs / 30, () => {
       this.waiting.delete(key);
       callback();
     });

@@ -5,6 +5,7 @@ import type { LocalClient } from '../../src/client/local/local-client.ts';
 import { EARLIEST, LATEST } from '../../src/client/offsets.ts';
 import { fetch } from '../support/apis.ts';
 import { startTestBroker } from '../support/test-broker.ts';
+import { NEVER_MS } from '../support/timeouts.ts';
 import { watchedClient } from '../support/watched-client.ts';
 
 const values = (messages: readonly { value: Buffer | null }[]) => messages.map(({ value }) => String(value));
@@ -169,7 +170,7 @@ describe('local client', () => {
     const { broker } = await startTestBroker();
     const client = broker.localClient();
     await client.produce('t', [{ value: 'a' }]);
-    const wait = { partitions: [{ topic: 't', partition: 0, offset: 1 }], maxWaitMs: 60_000 };
+    const wait = { partitions: [{ topic: 't', partition: 0, offset: 1 }], maxWaitMs: NEVER_MS };
     const waiting = client.fetch(wait);
     await client.produce('t', [{ value: 'b' }]);
     expect(values((await waiting)[0]!.messages)).toEqual(['b']);
@@ -197,7 +198,7 @@ describe('local client', () => {
     const { broker } = await startTestBroker();
     const client = broker.localClient();
     await client.produce('t', [{ value: 'a' }]);
-    const waiting = client.fetch({ partitions: [{ topic: 't', partition: 0, offset: 1 }], maxWaitMs: 60_000 });
+    const waiting = client.fetch({ partitions: [{ topic: 't', partition: 0, offset: 1 }], maxWaitMs: NEVER_MS });
     await broker.stop();
     expect(await waiting).toMatchObject([{ error: { error: 'NETWORK_EXCEPTION' } }]);
     await expect(client.metadata(null)).rejects.toMatchObject({ error: 'NETWORK_EXCEPTION' });

@@ -184,7 +184,6 @@ describe('a shared ring between threads', () => {
   }
 
   it('loses, tears and reorders nothing between two threads that block', {
-    timeout: 120_000,
     tags: 'both',
   }, async () => {
     for (const seed of SEEDS) {
@@ -199,7 +198,7 @@ describe('a shared ring between threads', () => {
     }
   });
 
-  it('nor between the event loop and a thread, both ways at once', { timeout: 120_000, tags: 'both' }, async () => {
+  it('nor between the event loop and a thread, both ways at once', { tags: 'both' }, async () => {
     for (const seed of SEEDS.map((each) => 100 + each)) {
       const [out, back] = [traffic(seed), traffic(seed + 1)];
       const workers = [start({ ...out, role: 'reader' }), start({ ...back, role: 'writer' })];
@@ -210,7 +209,7 @@ describe('a shared ring between threads', () => {
     }
   });
 
-  it('ends a thread that waits when the other side closes', { timeout: 20_000 }, async () => {
+  it('ends a thread that waits when the other side closes', async () => {
     const memory = newRing(64);
     const stuck = ended(start({ memory, seed: 1, count: 1000, role: 'writer' }));
     const reader = new RingReader(memory);

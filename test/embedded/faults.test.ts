@@ -3,6 +3,7 @@ import { buildBatch } from '../../protocol/records/builder.ts';
 import { type EmbeddedBroker, type Fault, startBroker } from '../../src/index.ts';
 import { fetch, findCoordinator, initProducerId, metadata, offsetCommit, produce } from '../support/apis.ts';
 import { RawClient } from '../support/raw-client.ts';
+import { NEVER_MS, POLL_TIMEOUT_MS } from '../support/timeouts.ts';
 
 async function started(storage: 'memory' | 'temporary' = 'memory'): Promise<EmbeddedBroker> {
   const broker = await startBroker({ storage });
@@ -21,7 +22,7 @@ async function connected(broker: EmbeddedBroker): Promise<RawClient> {
 const records = buildBatch([{ timestamp: Date.now(), key: null, value: Buffer.from('x') }]);
 
 async function produceTo(client: RawClient, topic: string, clientId?: string): Promise<number> {
-  const body = { acks: -1, timeoutMs: 1_000, topicData: [{ name: topic, partitionData: [{ index: 0, records }] }] };
+  const body = { acks: -1, timeoutMs: NEVER_MS, topicData: [{ name: topic, partitionData: [{ index: 0, records }] }] };
   const { responses } = await client.request(produce, 9, body, clientId);
   return responses[0]!.partitionResponses[0]!.errorCode;
 }
@@ -290,7 +291,7 @@ describe('faults', () => {
     const send = async (topic: string, batch: Buffer): Promise<number> => {
       const client = await connected(broker);
       const body = {
-        ...{ acks: -1, timeoutMs: 1_000 },
+        ...{ acks: -1, timeoutMs: NEVER_MS },
         topicData: [{ name: topic, partitionData: [{ index: 0, records: batch }] }],
       };
       const { responses } = await client.request(produce, 9, body);
@@ -346,7 +347,7 @@ describe('faults', () => {
     });
     await barrier.whenFired();
     const later = produceTo(client, 'u');
-    await broker.waitFor(async () => (await broker.records('u')).length === 1);
+    await broker.waitFor(async () => (await broker.records('u')).length === 1, POLL_TIMEOUT_MS);
     expect(await broker.records('t')).toHaveLength(1);
     expect(isAnswered).toBe(false);
     barrier.remove();

@@ -13,6 +13,7 @@ import {
   startBroker,
 } from '../../src/index.ts';
 import * as api from '../support/apis.ts';
+import { POLL_TIMEOUT_MS } from '../support/timeouts.ts';
 
 const HTTP = { 'http.listeners': 'http://127.0.0.1:0' };
 
@@ -131,7 +132,7 @@ describe('an embedded broker with http.listeners', () => {
     expect(ofRequests()).toBe(0);
     expect((await set('DEBUG')).responses).toMatchObject([{ errorCode: 0 }]);
     await fetch(`${broker.httpUrl}/health`);
-    await broker.waitFor(() => ofRequests() === 1);
+    await broker.waitFor(() => ofRequests() === 1, POLL_TIMEOUT_MS);
     await broker.reset();
     await fetch(`${broker.httpUrl}/health`);
     await fetch(`${broker.httpUrl}/ready`);

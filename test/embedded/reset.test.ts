@@ -7,6 +7,7 @@ import {
 import { type EmbeddedBroker, type StartBrokerOptions, startBroker } from '../../src/index.ts';
 import * as api from '../support/apis.ts';
 import { RawClient } from '../support/raw-client.ts';
+import { NEVER_MS } from '../support/timeouts.ts';
 
 async function started(options?: StartBrokerOptions): Promise<EmbeddedBroker> {
   const broker = await startBroker(options);
@@ -26,7 +27,7 @@ function batch(value: string): Buffer {
 
 async function produceTo(client: RawClient, name: string, value = 'x'): Promise<number> {
   const topicData = [{ name, partitionData: [{ index: 0, records: batch(value) }] }];
-  const { responses } = await client.request(api.produce, 7, { acks: -1, timeoutMs: 1_000, topicData });
+  const { responses } = await client.request(api.produce, 7, { acks: -1, timeoutMs: NEVER_MS, topicData });
   return responses[0]!.partitionResponses[0]!.errorCode;
 }
 
@@ -170,7 +171,7 @@ describe('a disk that fails for good', () => {
     expect(await produceTo(client, 't')).toBe(56);
     const { topics } = await client.request(api.createTopics, 7, {
       topics: [{ name: 'u', numPartitions: 1, replicationFactor: 1 }],
-      timeoutMs: 1_000,
+      timeoutMs: NEVER_MS,
     });
     expect(topics).toMatchObject([{ errorCode: 56 }]);
     await broker.reset();

@@ -11,6 +11,7 @@ import { SystemClock } from '../../src/platform/clock.ts';
 import * as api from '../support/apis.ts';
 import { fetch, findCoordinator, metadata, offsetCommit, offsetFetch } from '../support/apis.ts';
 import { RawClient } from '../support/raw-client.ts';
+import { NEVER_MS, POLL_TIMEOUT_MS } from '../support/timeouts.ts';
 import { turnsOfTheLoop } from '../support/turns.ts';
 
 async function started(options?: StartBrokerOptions): Promise<EmbeddedBroker> {
@@ -23,6 +24,25 @@ async function connected(broker: EmbeddedBroker): Promise<RawClient> {
   const client = await RawClient.connect(broker.port);
   onTestFinished(() => client.close());
   return client;
+}
+
+/** Options for the next `waitFor`: it times out after this many failed attempts, however long they take. */
+function timeoutAfter(attempts: number) {
+  let left = attempts;
+  // Delays that no other timer has.
+  const options = { timeout: NEVER_MS + 1, interval: 1.25 };
+  const { after } = SystemClock.prototype;
+  let expire = (): void => {};
+  const spy = vi.spyOn(SystemClock.prototype, 'after').mockImplementation((delayMs, callback) => {
+    if (delayMs === options.timeout) expire = callback;
+    else if (delayMs === options.interval && --left === 0) {
+      spy.mockRestore();
+      expire();
+    }
+    return after(delayMs, callback);
+  });
+  onTestFinished(() => spy.mockRestore());
+  return options;
 }
 
 const text = (messages: readonly { value: Buffer | null }[]) => messages.map(({ value }) => String(value));
@@ -133,14 +153,13 @@ describe('embedded broker', () => {
     const broker = await started();
     await broker.createTopic('t');
     const client = await connected(broker);
-    // Far above the test's time-out.
     const open = client.request(fetch, 12, {
-      ...{ maxWaitMs: 600_000, minBytes: 1 },
+      ...{ maxWaitMs: NEVER_MS, minBytes: 1 },
       topics: [{ topic: 't', partitions: [{ partition: 0, partitionMaxBytes: 1_000 }] }],
     });
     expect((await open).responses[0]!.partitions[0]!.highWatermark).toBe(0);
 
-    const waiting = broker.consume('t', { maxWaitMs: 600_000 });
+    const waiting = broker.consume('t', { maxWaitMs: NEVER_MS });
     await broker.clock.advance(10_000);
     await broker.produce('t', { value: 'a' });
     expect(text(await waiting)).toEqual(['a']);
@@ -188,7 +207,7 @@ describe('embedded broker', () => {
     const reading = (async () => {
       for await (const { value } of broker.stream('t')) seen.push(String(value));
     })();
-    await broker.waitFor(() => seen.length === 1);
+    await broker.waitFor(() => seen.length === 1, POLL_TIMEOUT_MS);
     await broker.close();
     await reading;
     expect(seen).toEqual(['b']);
@@ -223,7 +242,7 @@ describe('embedded broker', () => {
 
   test('calls on a closed broker fail with a message that says so', async () => {
     const broker = await started();
-    const waiting = expect(broker.waitFor(() => false)).rejects.toThrow('the broker is closed');
+    const waiting = expect(broker.waitFor(() => false, NEVER_MS)).rejects.toThrow('the broker is closed');
     await broker.close();
     await waiting;
     await expect(broker.produce('t', { value: 'a' })).rejects.toThrow('the broker is closed');
@@ -344,7 +363,7 @@ describe('embedded broker', () => {
 
   test('waitFor resolves with the value, and its time-out error names the condition', async () => {
     const broker = await started();
-    const found = broker.waitFor(() => broker.getTopicMetadata('t'));
+    const found = broker.waitFor(() => broker.getTopicMetadata('t'), POLL_TIMEOUT_MS);
     await broker.produce('t', { value: 'a' });
     expect(await found).toMatchObject({ name: 't' });
     await expect(broker.waitFor(() => false, { timeout: 20 })).rejects.toThrow('() => false');
@@ -352,11 +371,11 @@ describe('embedded broker', () => {
 
   test('waitForRecords resolves with all records once there are enough, and says how many there are', async () => {
     const broker = await started();
-    const found = broker.waitForRecords('t', 2);
+    const found = broker.waitForRecords('t', 2, POLL_TIMEOUT_MS);
     await broker.produce('t', { value: 'a' });
     await broker.produce('t', { value: 'b' });
     expect(text(await found)).toEqual(['a', 'b']);
-    await expect(broker.waitForRecords('t', 3, { timeout: 20 })).rejects.toThrow('t has 2 of 3 messages');
+    await expect(broker.waitForRecords('t', 3, timeoutAfter(1))).rejects.toThrow('t has 2 of 3 messages');
   });
 
   test('committedOffsets are those of a group, and none where there is no such group', async () => {
@@ -382,10 +401,10 @@ describe('embedded broker', () => {
       { partition: 1, value: 'a' },
       { partition: 1, value: 'b' },
     ]);
-    const caughtUp = broker.waitForConsumerGroup('g', 30_000);
+    const caughtUp = broker.waitForConsumerGroup('g', POLL_TIMEOUT_MS);
     await client.request(findCoordinator, 3, { key: 'g', keyType: 0 });
     const protocols = [{ name: 'range', metadata: writeSubscription(['t']) }];
-    const joining = { groupId: 'g', sessionTimeoutMs: 30_000, rebalanceTimeoutMs: 30_000, protocolType: 'consumer' };
+    const joining = { groupId: 'g', sessionTimeoutMs: NEVER_MS, rebalanceTimeoutMs: 30_000, protocolType: 'consumer' };
     const { memberId, generationId } = await client.request(api.joinGroup, 3, { ...joining, protocols });
     const assignment = writeAssignment([0, 1].map((partition) => ({ topic: 't', partition })));
     const member = { groupId: 'g', generationId, memberId };
@@ -395,7 +414,8 @@ describe('embedded broker', () => {
         ...{ groupId: 'g', generationIdOrMemberEpoch: generationId, memberId },
         topics: [{ name: 't', partitions: [{ partitionIndex: 1, committedOffset }] }],
       });
-    const notYet = (reason: string) => expect(broker.waitForConsumerGroup('g', 1_000)).rejects.toThrow(reason);
+    const notYet = (reason: string) =>
+      expect(broker.waitForConsumerGroup('g', timeoutAfter(1))).rejects.toThrow(reason);
     await notYet('group g has not read all of t-1: nothing is committed, the end is 2');
     await commit(1);
     await notYet('group g has not read all of t-1: 1 is committed, the end is 2');
@@ -422,16 +442,13 @@ describe('embedded broker', () => {
     await expect(broker.waitFor(() => new Promise(() => {}), { timeout: 20 })).rejects.toThrow('within 20 ms');
     let asked = 0;
     const turns = turnsOfTheLoop();
-    const writing = broker.waitFor(
-      () => {
-        asked++;
-        void broker.produce('t', { value: 'a' });
-        return false;
-      },
-      { timeout: 100 },
-    );
-    await expect(writing).rejects.toThrow('within 100 ms');
-    expect(asked).toBeGreaterThan(2);
+    const writing = broker.waitFor(() => {
+      asked++;
+      void broker.produce('t', { value: 'a' });
+      return false;
+    }, timeoutAfter(3));
+    await expect(writing).rejects.toThrow('the callback returned false every time');
+    expect(asked).toBe(3);
     expect(asked).toBeLessThanOrEqual(turns() + 1);
     await broker.produce('t', { value: 'last' });
   });
@@ -439,28 +456,32 @@ describe('embedded broker', () => {
   test.each([
     ['waitFor', (broker: EmbeddedBroker) => broker.waitFor.bind(broker)],
     ['vi.waitFor, its model', () => vi.waitFor],
-  ])('%s calls again while its callback throws or rejects, and rejects with the last error', async (_, waiterOf) => {
+  ])('%s calls again while its callback throws or rejects', async (_, waiterOf) => {
     const waitFor = waiterOf(await started());
     let calls = 0;
-    await waitFor(() => expect(++calls).toBe(3));
+    await waitFor(() => expect(++calls).toBe(3), POLL_TIMEOUT_MS);
     expect(calls).toBe(3);
     const rejecting = async () => {
       if (++calls < 6) throw new Error(`call ${calls}`);
       return calls;
     };
-    expect(await waitFor(rejecting)).toBe(6);
+    expect(await waitFor(rejecting, POLL_TIMEOUT_MS)).toBe(6);
     const lasting = () => Promise.reject(new Error(`call ${++calls}`));
-    await expect(waitFor(lasting, { timeout: 100, interval: 10 })).rejects.toSatisfy(
-      ({ message }) => calls > 7 && message === `call ${calls}`,
-    );
     await expect(waitFor(lasting, 20)).rejects.toThrow('call');
     expect(await waitFor(() => 0)).toBe(0);
+  });
+
+  test('waitFor rejects with the last error', async () => {
+    const broker = await started();
+    let calls = 0;
+    const failing = () => Promise.reject(new Error(`call ${++calls}`));
+    await expect(broker.waitFor(failing, timeoutAfter(3))).rejects.toThrow('call 3');
   });
 
   test('waitFor also notices changes outside of the broker', async () => {
     const broker = await started();
     let isDone = false;
-    const found = broker.waitFor(() => isDone);
+    const found = broker.waitFor(() => isDone, POLL_TIMEOUT_MS);
     setImmediate(() => {
       isDone = true;
     });
@@ -578,7 +599,7 @@ describe('embedded broker', () => {
     const client = await connected(broker);
     const records = buildBatch([{ timestamp: 1, key: null, value: Buffer.from('x') }]);
     const produceTo = async (name: string) => {
-      const body = { acks: -1, timeoutMs: 1_000, topicData: [{ name, partitionData: [{ index: 0, records }] }] };
+      const body = { acks: -1, timeoutMs: NEVER_MS, topicData: [{ name, partitionData: [{ index: 0, records }] }] };
       const { responses } = await client.request(api.produce, 7, body);
       return responses[0]!.partitionResponses[0]!.errorCode;
     };
@@ -598,7 +619,7 @@ describe('embedded broker', () => {
     const beforeMs = broker.clock.now();
     await broker.clock.advance(2 * 3_600_000);
     expect(broker.clock.now() - beforeMs).toBeGreaterThanOrEqual(2 * 3_600_000);
-    await broker.waitFor(async () => (await broker.records('t')).length === 0);
+    await broker.waitFor(async () => (await broker.records('t')).length === 0, POLL_TIMEOUT_MS);
     await expect(broker.clock.advance(-1)).rejects.toThrow('ahead only');
   });
 });

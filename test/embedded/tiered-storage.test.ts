@@ -2,6 +2,7 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { startBroker } from '../../src/index.ts';
 import * as api from '../support/apis.ts';
+import { POLL_TIMEOUT_MS } from '../support/timeouts.ts';
 
 const EARLIEST_LOCAL = -4n;
 
@@ -24,7 +25,7 @@ it('embedded readers, HTTP and share groups read records that have left the disk
   await broker.waitFor(async () => {
     const answer = await broker.client.request(api.listOffsets, 9, { replicaId: -1, topics });
     expect(answer.topics[0]!.partitions[0]!.offset).toBe(3);
-  }, 60_000);
+  }, POLL_TIMEOUT_MS);
 
   expect((await broker.records('orders')).map(({ value }) => String(value))).toEqual(values);
   const response = await fetch(`${broker.httpUrl}/consume?topic=orders&partition=0&offset=0&max=1&wait=30000`);
@@ -33,5 +34,5 @@ it('embedded readers, HTTP and share groups read records that have left the disk
   expect(await refusal.text()).toContain('would lose all tiered records');
   const delivered: string[] = [];
   broker.queue('orders').process(({ value }) => void delivered.push(String(value)));
-  await broker.waitFor(() => expect([...delivered].sort()).toEqual(values), 60_000);
+  await broker.waitFor(() => expect([...delivered].sort()).toEqual(values), POLL_TIMEOUT_MS);
 });

@@ -2,6 +2,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { ErrorCode } from '../../protocol/errors.ts';
 import { type EmbeddedBroker, startBroker, type Transaction } from '../../src/index.ts';
 import { offsetFetch } from '../support/apis.ts';
+import { NEVER_MS, POLL_TIMEOUT_MS } from '../support/timeouts.ts';
 
 const text = (messages: readonly { value: Buffer | null }[]) => messages.map(({ value }) => String(value));
 
@@ -77,7 +78,7 @@ describe('a transaction', () => {
         await tx.commitOffsets('billing', [{ topic: 'orders', partition: 0, offset: order.offset + 1 }]);
       });
     }
-    const committed = await broker.waitForConsumerGroup('billing');
+    const committed = await broker.waitForConsumerGroup('billing', POLL_TIMEOUT_MS);
     expect(committed).toEqual([{ topic: 'orders', partition: 0, offset: 2 }]);
     expect(text(await broker.records('bills'))).toEqual(['bill for tea', 'bill for milk']);
   });
@@ -152,7 +153,7 @@ describe('beside an open transaction', () => {
     const fetches = broker.faults.inject({ api: 'Fetch', clientId: 'samsa-embedded', delayMs: 1 });
     const read = await broker.transaction(async (tx) => {
       await tx.send('bills', { value: 'inside' });
-      const reading = broker.consume('bills', { offset: 'latest', maxWaitMs: 4_000 });
+      const reading = broker.consume('bills', { offset: 'latest', maxWaitMs: NEVER_MS });
       await fetches.whenFired(1);
       return { reading };
     });

@@ -11,10 +11,11 @@ import { acquire } from '../../src/share/acquisition.ts';
 import { RecordState, Window } from '../../src/share/window.ts';
 import { sharedHttp } from '../http/support.ts';
 import * as api from '../support/apis.ts';
+import { NEVER_MS } from '../support/timeouts.ts';
 
 const start = sharedHttp();
 const LONGEST = 'x'.repeat(0x7fff);
-const joining = { groupId: 'g', sessionTimeoutMs: 30_000, rebalanceTimeoutMs: 30_000, protocolType: 'consumer' };
+const joining = { groupId: 'g', sessionTimeoutMs: NEVER_MS, rebalanceTimeoutMs: 30_000, protocolType: 'consumer' };
 
 async function withTopic(groupId = 'g') {
   const samsa = await start();

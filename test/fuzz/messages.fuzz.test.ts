@@ -5,10 +5,10 @@ import { DecodeError } from '../../protocol/wire/decode-error.ts';
 import { Reader } from '../../protocol/wire/reader.ts';
 import { Writer } from '../../protocol/wire/writer.ts';
 import { isTried } from '../support/long.ts';
-import { fuzz, goldenVectors, timeoutMs, type Vector } from './support.ts';
+import { fuzz, goldenVectors, isLong, timeoutMs, type Vector } from './support.ts';
 
 const vectors = goldenVectors();
-/** Far above what any of these takes; a loop over an announced length would take minutes. */
+/** For `npm run fuzz`. A loop over an announced length takes minutes, so in `npm test` it runs into the test's timeout. */
 const SLOW_MS = 5_000;
 
 /** The value, or null for bytes that are refused; any other error is the test's. */
@@ -17,7 +17,8 @@ function decode(vector: Vector): object | null {
   const value = decodeOrNull(vector);
   const tookMs = performance.now() - startMs;
   const { message, version, bytes } = vector;
-  if (tookMs > SLOW_MS) throw new Error(`${message.name} ${version} took ${tookMs} ms: ${bytes.toString('hex')}`);
+  if (isLong && tookMs > SLOW_MS)
+    throw new Error(`${message.name} ${version} took ${tookMs} ms: ${bytes.toString('hex')}`);
   return value;
 }
 

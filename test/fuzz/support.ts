@@ -8,13 +8,14 @@ import { gunzipSync } from 'node:zlib';
 import { messageNamed } from '../../protocol/messages.ts';
 import type { Message } from '../../protocol/schema/table.ts';
 import { type Random, seededRandom } from '../../src/platform/random.ts';
+import { POLL_TIMEOUT_MS, TEST_TIMEOUT_MS } from '../support/timeouts.ts';
 
 export const isLong = process.env.FUZZ_SECONDS !== undefined;
 const longMs = Number(process.env.FUZZ_SECONDS ?? 0) * 1000;
 const firstSeed = process.env.FUZZ_SEED === undefined ? defaultSeed() : Number(process.env.FUZZ_SEED);
 
 /** For vitest: how long one test may take. */
-export const timeoutMs = isLong ? longMs + 120_000 : 60_000;
+export const timeoutMs = isLong ? longMs + 120_000 : TEST_TIMEOUT_MS;
 
 function defaultSeed(): number {
   return isLong ? Date.now() >>> 0 : 1;
@@ -36,8 +37,7 @@ export async function fuzz(rounds: number, round: (random: FuzzRandom) => void |
 /** Errors that only a mistake in the broker's code can cause, as a stack or a log names them. */
 export const PROGRAMMING_ERROR = /\b(TypeError|RangeError|ReferenceError|EncodeError|AssertionError)\b/;
 
-/** Far above what anything takes on a busy machine. */
-const HANG_MS = 45_000;
+const HANG_MS = isLong ? 45_000 : POLL_TIMEOUT_MS;
 
 /** Rejects if `work` hangs. */
 export function inTime<T>(what: string, work: Promise<T>): Promise<T> {

@@ -4,8 +4,11 @@ import { connect } from 'node:net';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { WebSocket } from 'ws';
 import { AclOperation, ResourceType } from '../../src/metadata/image/acls.ts';
+import { SystemClock } from '../../src/platform/clock.ts';
 import type { Logger } from '../../src/platform/logging/logger.ts';
+import { PacedClock } from '../../src/platform/paced-clock.ts';
 import * as api from '../support/apis.ts';
+import { StoppedClock } from '../support/clocks.ts';
 import { EventReader } from './event-reader.ts';
 import { ALICE, allowAlice, alterScramUser, ask, BOB, basic, sharedSasl, WITH_ACLS } from './logins.ts';
 import { startHttp, type TestHttp } from './support.ts';
@@ -132,15 +135,17 @@ describe('a login over HTTP', () => {
   test('is refused with 503 beyond 64 simultaneous guesses, which do not block other users', {
     tags: 'long',
   }, async () => {
-    const http = await startSasl({
-      'connection.failed.authentication.delay.ms': '2000',
-      'http.max.in.flight.requests': '1',
-    });
+    const clock = new StoppedClock();
+    const http = await startSasl({ 'http.max.in.flight.requests': '1' }, { clock });
     const guesses = Array.from({ length: 80 }, (_, at) => ask(http, '/topics', basic('alice', `guess ${at}`)));
     const { status, headers } = await Promise.race(guesses);
     expect([status, headers.get('retry-after')]).toEqual([503, '1']);
     expect((await ask(http, '/topics', ALICE)).status).toBe(200);
-    const statuses = (await Promise.all(guesses)).map((answer) => answer.status);
+    const statuses: number[] = [];
+    for (const guess of guesses) void guess.then((answer) => statuses.push(answer.status));
+    await expect.poll(() => statuses.length).toBe(16);
+    await clock.advance(20);
+    await Promise.all(guesses);
     expect(statuses.filter((each) => each === 401)).toHaveLength(64);
     expect(statuses.filter((each) => each === 503)).toHaveLength(16);
   });
@@ -293,7 +298,7 @@ describe('what lasts', () => {
   const BEATING = { 'http.stream.heartbeat.ms': '100' };
 
   async function startWithCarol(): Promise<{ http: TestHttp; hers: string }> {
-    const http = await startSasl(BEATING);
+    const http = await startSasl(BEATING, { clock: new PacedClock(new SystemClock()) });
     await alterScramUser(http, 'carol', 'one');
     await ask(http, '/topics', ALICE, { name: 't' });
     return { http, hers: `carol:one@127.0.0.1:${http.httpPort}/topics/t` };

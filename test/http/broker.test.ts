@@ -6,8 +6,9 @@ import { startBroker } from '../../src/index.ts';
 import { AclOperation, CLUSTER_NAME, ResourceType } from '../../src/metadata/image/acls.ts';
 import { SimulatedClock } from '../../src/platform/clock.ts';
 import { Traffic } from '../../src/replication/traffic.ts';
+import { HTTP_NEVER_MS, NEVER_MS, POLL_TIMEOUT_MS } from '../support/timeouts.ts';
 import { ALICE, allowAlice, ask, startSasl, WITH_ACLS } from './logins.ts';
-import { sharedHttp } from './support.ts';
+import { LONG_WAITS, sharedHttp } from './support.ts';
 
 const startHttp = sharedHttp();
 
@@ -61,23 +62,22 @@ describe('the history', () => {
   });
 
   test('leaves out the time that fetches wait for messages', async () => {
-    const configs = { 'http.listeners': 'http://127.0.0.1:0', 'samsa.fetch.max.wait.ms': 30_000 };
+    const configs = { 'http.listeners': 'http://127.0.0.1:0', 'samsa.fetch.max.wait.ms': NEVER_MS, ...LONG_WAITS };
     const broker = await startBroker({ configs, topics: { t: 1 } });
     onTestFinished(() => broker.close());
     const get = async (path: string) => (await fetch(`${broker.httpUrl}${path}`)).text();
-    const waiting = get('/consume?topic=t&wait=30000');
+    const waiting = get(`/consume?topic=t&wait=${HTTP_NEVER_MS}`);
     const isWaiting = async () => /purgatorysize\{delayedoperation="Fetch"\} 1$/m.test(await get('/metrics'));
-    await broker.waitFor(isWaiting);
-    await broker.clock.advance(9_000);
+    await broker.waitFor(isWaiting, POLL_TIMEOUT_MS);
+    await broker.clock.advance(180_000);
     await broker.produce('t', { value: 'x' });
     expect(JSON.parse(await waiting).messages).toHaveLength(1);
     await broker.clock.advance(10_000);
     const { messagesIn, produceMs, fetchMs } = JSON.parse(await get('/broker/history'));
     for (const column of [messagesIn, produceMs, fetchMs]) {
-      // It has one sample, or two.
       const highest = Math.max(...column);
       expect(highest).toBeGreaterThan(0);
-      expect(highest).toBeLessThan(5_000);
+      expect(highest).toBeLessThan(100_000);
     }
   });
 });

@@ -2,9 +2,7 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { startCluster } from '../../src/embedded/start-cluster.ts';
 
-const PATIENT = { timeout: 30_000 };
-
-test('a cluster is watched and changed through one broker', { timeout: 120_000, tags: 'long' }, async () => {
+test('a cluster is watched and changed through one broker', { tags: 'long' }, async () => {
   const cluster = await startCluster({ configs: { 'http.listeners': 'http://127.0.0.1:0' } });
   onTestFinished(() => cluster.close());
   const call = async (method: string, path: string, body?: object) => {
@@ -22,25 +20,25 @@ test('a cluster is watched and changed through one broker', { timeout: 120_000, 
 
   for (const name of ['thin', 'safe']) await call('POST', '/topics', { name, partitions: 1, replicationFactor: 1 });
   await call('PUT', '/topics/thin/replicas/0', { replicas: [3] });
-  await expect.poll(() => first('thin'), PATIENT).toMatchObject({ leader: 3, replicas: [3] });
+  await expect.poll(() => first('thin')).toMatchObject({ leader: 3, replicas: [3] });
   await call('PATCH', '/topics', { topics: ['safe'], replicationFactor: 3 });
-  await expect.poll(() => call('GET', '/cluster/operation'), PATIENT).toMatchObject({ operation: { state: 'done' } });
-  await expect.poll(async () => (await first('safe')).inSyncReplicas, PATIENT).toHaveLength(3);
+  await expect.poll(() => call('GET', '/cluster/operation')).toMatchObject({ operation: { state: 'done' } });
+  await expect.poll(async () => (await first('safe')).inSyncReplicas).toHaveLength(3);
   for (const replicas of [
     [2, 1, 3],
     [3, 2, 1],
   ]) {
     await call('PUT', '/topics/safe/replicas/0', { replicas });
-    await expect.poll(() => first('safe'), PATIENT).toMatchObject({ leader: replicas[0], replicas });
+    await expect.poll(() => first('safe')).toMatchObject({ leader: replicas[0], replicas });
   }
   await call('PATCH', '/cluster/brokers/2/configs', { configs: { 'log.retention.ms': '1 hour' } });
   const { configs } = await call('GET', '/cluster/brokers/2/configs');
   expect(configs).toContainEqual(expect.objectContaining({ name: 'log.retention.ms', value: '3600000' }));
   const reported = [1, 2, 3].map((id) => ({ id, history: { intervalMs: 10_000 } }));
-  await expect.poll(() => call('GET', '/cluster/history'), PATIENT).toMatchObject({ brokers: reported });
+  await expect.poll(() => call('GET', '/cluster/history')).toMatchObject({ brokers: reported });
 
   await cluster.kill(3);
-  await expect.poll(health, PATIENT).toMatchObject({
+  await expect.poll(health).toMatchObject({
     nodes: [{ state: 'up' }, { state: 'up' }, { id: 3, state: 'down', leads: 0, behind: 2, address: null }],
     texts: expect.arrayContaining(['1 partition without a leader: thin-0', expect.stringMatching(/^broker 3 is down/)]),
   });
@@ -52,18 +50,18 @@ test('a cluster is watched and changed through one broker', { timeout: 120_000, 
   await call('POST', '/cluster/nodes/3/replacement', {});
   await cluster.restart(3);
   const replaced = { title: 'Replacement of node 3', state: 'done' };
-  await expect.poll(() => call('GET', '/cluster/operation'), PATIENT).toMatchObject({ operation: replaced });
-  await expect.poll(async () => (await first('safe')).inSyncReplicas, PATIENT).toHaveLength(3);
+  await expect.poll(() => call('GET', '/cluster/operation')).toMatchObject({ operation: replaced });
+  await expect.poll(async () => (await first('safe')).inSyncReplicas).toHaveLength(3);
   await call('POST', '/cluster/elections', {});
-  await expect.poll(() => first('safe'), PATIENT).toMatchObject({ leader: 3 });
+  await expect.poll(() => first('safe')).toMatchObject({ leader: 3 });
 
   await call('PUT', '/topics/thin/replicas/0', { replicas: [2, 3] });
-  await expect.poll(async () => (await first('thin')).inSyncReplicas, PATIENT).toHaveLength(2);
+  await expect.poll(async () => (await first('thin')).inSyncReplicas).toHaveLength(2);
   await cluster.kill(3);
-  await expect.poll(() => first('thin'), PATIENT).toMatchObject({ inSyncReplicas: [2] });
+  await expect.poll(() => first('thin')).toMatchObject({ inSyncReplicas: [2] });
   // Without a quorum, nobody is fenced.
   await cluster.kill(2);
-  await expect.poll(health, PATIENT).toMatchObject({
+  await expect.poll(health).toMatchObject({
     texts: expect.arrayContaining([
       expect.stringMatching(/^broker 2 does not answer/),
       expect.stringMatching(/^broker 3 is down/),
@@ -73,11 +71,11 @@ test('a cluster is watched and changed through one broker', { timeout: 120_000, 
 
   // Broker 3 may lack messages, so it leads only if somebody accepts that.
   await cluster.restart(3);
-  await expect.poll(health, PATIENT).toMatchObject({ nodes: [{ state: 'up' }, { state: 'down' }, { state: 'up' }] });
+  await expect.poll(health).toMatchObject({ nodes: [{ state: 'up' }, { state: 'down' }, { state: 'up' }] });
   expect(await first('thin')).toMatchObject({ leader: -1 });
   const elect = async (unclean: boolean) =>
     (await call('POST', '/cluster/elections', { topic: 'thin', unclean })).partitions;
   expect(await elect(false)).toMatchObject([{ topic: 'thin', partition: 0, to: null, error: expect.any(String) }]);
   expect(await elect(true)).toEqual([{ topic: 'thin', partition: 0, from: null, to: 3, error: null }]);
-  await expect.poll(() => first('thin'), PATIENT).toMatchObject({ leader: 3 });
+  await expect.poll(() => first('thin')).toMatchObject({ leader: 3 });
 });

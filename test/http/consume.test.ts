@@ -1,8 +1,11 @@
 /** `/consume` beyond reading from an offset on: the newest messages, times, and searches. */
 import { describe, expect, test } from 'vitest';
-import { sharedHttp, type TestHttp } from './support.ts';
+import { SystemClock } from '../../src/platform/clock.ts';
+import { HTTP_NEVER_MS } from '../support/timeouts.ts';
+import { LONG_WAITS, sharedHttp, type TestHttp } from './support.ts';
 
-const startHttp = sharedHttp();
+// Searches end after half a second (`search.test.ts`). Here they take no time.
+const startHttp = sharedHttp({ clock: Object.assign(new SystemClock(), { monotonic: () => 0 }) });
 
 interface Shown {
   readonly partition: number;
@@ -165,9 +168,9 @@ describe('search', () => {
   });
 
   test('waits for a first message with the text', async () => {
-    const http = await startHttp();
+    const http = await startHttp(LONG_WAITS);
     await http.call('POST', '/topics', { name: 't', partitions: 1 });
-    const waiting = http.call('GET', '/consume?topic=t&search=wanted&wait=30000');
+    const waiting = http.call('GET', `/consume?topic=t&search=wanted&wait=${HTTP_NEVER_MS}`);
     await produce(http, [{ value: 'other' }]);
     await produce(http, [{ value: 'Wanted' }]);
     const { body } = await waiting;

@@ -4,7 +4,7 @@ import { startCluster } from '../../src/embedded/start-cluster.ts';
 import { EventReader } from './event-reader.ts';
 import { Client } from './websocket-client.ts';
 
-test('every broker of a cluster serves all topics over HTTP', { timeout: 120_000, tags: 'long' }, async () => {
+test('every broker of a cluster serves all topics over HTTP', { tags: 'long' }, async () => {
   const cluster = await startCluster({
     topics: { orders: 3 },
     // Each broker coordinates some of the groups and transactions.
@@ -83,6 +83,6 @@ test('a topic can be looked at while one of its partitions has no leader', { tag
     const { partitions = [] } = Object(await answer.json());
     return partitions.map(({ leader, latest }: { leader: number; latest: number | null }) => [leader, latest]);
   };
-  await expect.poll(describe, { timeout: 20_000 }).toContainEqual([-1, null]);
+  await expect.poll(describe).toContainEqual([-1, null]);
   expect((await describe()).filter(([, latest]: [number, number | null]) => latest === 0)).toHaveLength(2);
 });

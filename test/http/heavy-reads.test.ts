@@ -11,6 +11,8 @@ import { SystemClock } from '../../src/platform/clock.ts';
 import { Scheduler } from '../../src/platform/scheduler.ts';
 import { InlineExecutor } from '../../src/platform/workers/executor.ts';
 import * as api from '../support/apis.ts';
+import { eventually } from '../support/eventually.ts';
+import { NEVER_MS } from '../support/timeouts.ts';
 import { sharedHttp, type TestHttp } from './support.ts';
 import { Client } from './websocket-client.ts';
 
@@ -29,7 +31,7 @@ async function holding(all: NewRecord[], partitions = 1, compression: Compressio
   const topicData = [
     { name: 't', partitionData: Array.from({ length: partitions }, (_, index) => ({ index, records })) },
   ];
-  await (await http.connect()).request(api.produce, 9, { acks: -1, timeoutMs: 30_000, topicData });
+  await (await http.connect()).request(api.produce, 9, { acks: -1, timeoutMs: NEVER_MS, topicData });
   return http;
 }
 
@@ -89,7 +91,7 @@ test('a queue delivers records beyond its budget later, in their first attempt',
   }
   await consumer.close();
   expect([...attempts.values()]).toEqual(new Array(60).fill(1));
-}, 60_000);
+});
 
 test('records that a queue cannot read cost the record behind them no attempt', async () => {
   const http = await holding([...new Array(5).fill(record('', 10_001)), record('innocent')]);
@@ -108,7 +110,7 @@ test('a record of an aborted transaction is never too large for a reader of comm
     expect(answer.errorCode).toBe(0);
     return answer;
   };
-  const { producerId, producerEpoch } = await vi.waitFor(init, 20_000);
+  const { producerId, producerEpoch } = await eventually(init);
   const records = buildBatch([record('', 10_001)], {
     producerId,
     producerEpoch,
@@ -116,7 +118,7 @@ test('a record of an aborted transaction is never too large for a reader of comm
     isTransactional: true,
   });
   const topicData = [{ name: 't', partitionData: [{ index: 0, records }] }];
-  await client.request(api.produce, 12, { transactionalId, acks: -1, timeoutMs: 30_000, topicData });
+  await client.request(api.produce, 12, { transactionalId, acks: -1, timeoutMs: NEVER_MS, topicData });
   await http.broker.localClient({}).produce('t', [{ value: 'after' }]);
   await client.request(api.endTxn, 5, { transactionalId, producerId, producerEpoch, committed: false });
   const { body } = await http.call('GET', '/consume?topic=t&isolation=read_committed&wait=20000');
@@ -189,7 +191,7 @@ test('each way makes the JSON of a large message in a thread, and that of a smal
 
   await http.call('POST', '/consumers/g', { name: 'c', format: 'json', 'auto.offset.reset': 'earliest' });
   await http.call('POST', '/consumers/g/instances/c/assignments', { partitions: [{ topic: 't', partition: 0 }] });
-  expect((await http.call('GET', '/consumers/g/instances/c/records')).body).toMatchObject([
+  expect((await http.call('GET', '/consumers/g/instances/c/records?timeout=30000')).body).toMatchObject([
     { value: 1 },
     { value: large },
   ]);

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect as connectTls } from 'node:tls';
 import { generate } from 'selfsigned';
-import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { WebSocket } from 'ws';
 import { ErrorCode } from '../../protocol/errors.ts';
 import { loadBrokerConfig } from '../../src/config/load-broker-config.ts';
@@ -16,8 +16,11 @@ import { HttpListenError } from '../../src/http/server/listen.ts';
 import { type Logger, silentLogger } from '../../src/platform/logging/logger.ts';
 import * as api from '../support/apis.ts';
 import { authority } from '../support/certificates.ts';
+import { ShortTimersClock } from '../support/clocks.ts';
+import { eventually } from '../support/eventually.ts';
 import { startTestBroker } from '../support/test-broker.ts';
-import { sharedHttp, startHttp as startOwnHttp } from './support.ts';
+import { HTTP_NEVER_MS } from '../support/timeouts.ts';
+import { LONG_WAITS, sharedHttp, startHttp as startOwnHttp } from './support.ts';
 
 const startHttp = sharedHttp();
 
@@ -107,9 +110,9 @@ describe('produce and consume', () => {
   });
 
   test('a consume that waits is answered by the first message', async () => {
-    const { call } = await startHttp();
+    const { call } = await startHttp(LONG_WAITS);
     await call('POST', '/topics', { name: 'later' });
-    const waiting = call('GET', '/consume?topic=later&wait=30000');
+    const waiting = call('GET', `/consume?topic=later&wait=${HTTP_NEVER_MS}`);
     await call('POST', '/produce', { topic: 'later', value: 'now' });
     expect((await waiting).body.messages).toHaveLength(1);
   });
@@ -237,10 +240,10 @@ describe('limits', () => {
   });
 
   test('http.max.in.flight.requests: a request above the limit gets a Retry-After', async () => {
-    const { call, url } = await startHttp({ 'http.max.in.flight.requests': '1' });
+    const { call, url } = await startHttp({ ...LONG_WAITS, 'http.max.in.flight.requests': '1' });
     await call('POST', '/topics', { name: 'quiet' });
     const hold = new AbortController();
-    const waiting = fetch(`${url}/consume?topic=quiet&wait=30000`, { signal: hold.signal });
+    const waiting = fetch(`${url}/consume?topic=quiet&wait=${HTTP_NEVER_MS}`, { signal: hold.signal });
     let refused = await call('GET', '/topics');
     while (refused.status === 200) refused = await call('GET', '/topics');
     expect([refused.status, refused.headers.get('retry-after')]).toEqual([503, '1']);
@@ -263,18 +266,16 @@ describe('limits', () => {
   });
 
   test('a stop does not wait for connections that have sent nothing', async () => {
-    const { http, httpPort } = await startOwnHttp();
+    const { http, httpPort } = await startOwnHttp({}, { clock: new ShortTimersClock(4_000) });
     const unused = connect(httpPort, '127.0.0.1');
     await once(unused, 'connect');
-    const stoppedMs = performance.now();
     await Promise.all([http.stop(), once(unused, 'close')]);
-    expect(performance.now() - stoppedMs).toBeLessThan(4_000);
   });
 
   test('a stop answers waiting requests, and then closes the port', async () => {
-    const { call, http } = await startOwnHttp();
+    const { call, http } = await startOwnHttp(LONG_WAITS);
     await call('POST', '/topics', { name: 'quiet' });
-    const waiting = call('GET', '/consume?topic=quiet&wait=30000');
+    const waiting = call('GET', `/consume?topic=quiet&wait=${HTTP_NEVER_MS}`);
     await call('GET', '/health');
     await http.stop();
     expect((await waiting).body).toMatchObject({ status: 503, error: 'BROKER_NOT_AVAILABLE' });
@@ -363,7 +364,7 @@ describe('request ids', () => {
     const { url } = await startHttp({}, { logger });
     await fetch(`${url}/health`, { headers: { 'x-request-id': 'order-17' } });
     const line = { requestId: 'order-17', url: '/health', status: 200 };
-    await vi.waitFor(() => expect(lines).toContainEqual(expect.objectContaining(line)), 10_000);
+    await eventually(() => expect(lines).toContainEqual(expect.objectContaining(line)));
   });
 });
 
@@ -429,7 +430,7 @@ test('https:// shows an altered certificate to new connections, and refuses one 
   };
   expect(await shown()).toBe('localhost');
   expect(await alter(await file('second.pem', second.key + second.cert))).toMatchObject({ errorCode: 0 });
-  await vi.waitFor(async () => expect(await shown()).toBe('another'));
+  await eventually(async () => expect(await shown()).toBe('another'));
   expect(await alter(await file('none.pem', 'no certificate'))).toMatchObject({
     errorCode: ErrorCode.INVALID_REQUEST,
     errorMessage: expect.stringContaining('listener.name.https.ssl.keystore holds no certificate'),

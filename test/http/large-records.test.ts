@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { buildBatch } from '../../protocol/records/builder.ts';
 import * as api from '../support/apis.ts';
+import { NEVER_MS } from '../support/timeouts.ts';
 import { startHttp } from './support.ts';
 
 test('a record that decompresses to too much is refused with its offset, and its neighbours can be read', async () => {
@@ -12,7 +13,7 @@ test('a record that decompresses to too much is refused with its offset, and its
     { compression: 'gzip' },
   );
   const topicData = [{ name: 't', partitionData: [{ index: 0, records }] }];
-  await (await http.connect()).request(api.produce, 9, { acks: -1, timeoutMs: 5000, topicData });
+  await (await http.connect()).request(api.produce, 9, { acks: -1, timeoutMs: NEVER_MS, topicData });
   const read = (offset: number) => http.call('GET', `/consume?topic=t&offset=${offset}`);
   expect((await read(0)).body).toMatchObject({ messages: [{ value: 'before' }], more: true });
   expect(await read(1)).toMatchObject({

@@ -1,13 +1,15 @@
 import { once } from 'node:events';
 import { type IncomingMessage, request } from 'node:http';
 import { connect, type Socket } from 'node:net';
-import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import {
   consumerGroupDescribeRequest,
   consumerGroupDescribeResponse,
 } from '../../protocol/schema/69-consumer-group-describe.ts';
+import { eventually } from '../support/eventually.ts';
+import { HTTP_NEVER_MS, NEVER_MS } from '../support/timeouts.ts';
 import { ALICE, alterScramUser, ask, basic, PLAIN, sharedSasl } from './logins.ts';
-import type { TestHttp } from './support.ts';
+import { ENDLESS_SESSIONS, LONG_WAITS, type TestHttp } from './support.ts';
 
 const startSasl = sharedSasl();
 
@@ -32,11 +34,11 @@ describe('a connection that a proxy shares between users', () => {
   test('uses a separate client for each user, also while requests are running', async () => {
     const names = Array.from({ length: 30 }, (_, at) => `user${at}`);
     const users = names.map((name) => `user_${name}="x"`).join(' ');
-    const http = await startSasl({ 'listener.name.sasl.plain.sasl.jaas.config': `${PLAIN} ${users};` });
+    const http = await startSasl({ ...LONG_WAITS, 'listener.name.sasl.plain.sasl.jaas.config': `${PLAIN} ${users};` });
     const logins = names.map((name) => basic(name, 'x'));
     await ask(http, '/topics', logins[0], { name: 't' });
     const socket = open(http);
-    socket.write(asked('GET /consume?topic=t&wait=30000', logins[0]!));
+    socket.write(asked(`GET /consume?topic=t&wait=${HTTP_NEVER_MS}`, logins[0]!));
     for (const login of logins.slice(1, -1)) socket.write(asked('GET /topics', login));
     const last = asked('POST /produce', logins.at(-1)!, '{"topic":"t","value":"v"}');
     socket.write(last.replace('host: x', 'host: x\r\nconnection: close'));
@@ -62,12 +64,15 @@ describe('a connection that a proxy shares between users', () => {
       await new Promise<void>((resolve) => socket.write(requests, () => resolve()));
       socket.destroy();
     }
-    await vi.waitFor(() => expect(seen).toEqual({ opened: 5, closed: 5 }), 5000);
+    await eventually(() => expect(seen).toEqual({ opened: 5, closed: 5 }));
   });
 });
 
 test('public requests behind a failed login do not use up http.max.in.flight.requests', async () => {
-  const settings = { 'connection.failed.authentication.delay.ms': '3000', 'http.max.in.flight.requests': '1' };
+  const settings = {
+    'connection.failed.authentication.delay.ms': String(NEVER_MS),
+    'http.max.in.flight.requests': '1',
+  };
   const http = await startSasl(settings);
   const socket = open(http);
   // The second waits for its turn behind the refusal of the first.
@@ -112,7 +117,11 @@ test.each([
 
 describe('the deletion of a user ends', () => {
   test('a consumer instance, which leaves its group', async () => {
-    const http = await startSasl({ 'http.stream.heartbeat.ms': '100', 'offsets.topic.num.partitions': '1' });
+    const http = await startSasl({
+      ...ENDLESS_SESSIONS,
+      'http.stream.heartbeat.ms': '100',
+      'offsets.topic.num.partitions': '1',
+    });
     await alterScramUser(http, 'carol', 'one');
     const carol = basic('carol', 'one');
     await ask(http, '/topics', ALICE, { name: 't' });
@@ -126,9 +135,9 @@ describe('the deletion of a user ends', () => {
       });
       return groups[0]!.members.length;
     };
-    expect(await members()).toBe(1);
+    await expect.poll(members).toBe(1);
     await alterScramUser(http, 'carol', null);
-    await vi.waitFor(async () => expect(await members()).toBe(0), 5000);
+    await eventually(async () => expect(await members()).toBe(0));
   });
 
   test('a stream of records to the REST Proxy', async () => {

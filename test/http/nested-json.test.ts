@@ -56,7 +56,7 @@ describe('JSON that is nested 20,000 deep, read as JSON, comes as its text, and 
     const settings = { name: 'i', format: 'json', 'auto.offset.reset': 'earliest' };
     await ask('POST', '/consumers/g', settings);
     await ask('POST', '/consumers/g/instances/i/subscription', { topics: ['t'] });
-    const records = await ask('GET', '/consumers/g/instances/i/records?timeout=5000');
+    const records = await ask('GET', '/consumers/g/instances/i/records?timeout=30000');
     expect(records.map(({ value }: { value: unknown }) => value)).toEqual([DEEP, { n: 1 }]);
     await call('DELETE', '/consumers/g/instances/i');
   });

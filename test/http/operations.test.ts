@@ -3,7 +3,6 @@ import { expect, onTestFinished, test } from 'vitest';
 import { startCluster } from '../../src/embedded/start-cluster.ts';
 import { systemRandom } from '../../src/platform/random.ts';
 
-const PATIENT = { timeout: 30_000 };
 const timeout = 120_000;
 const NO_THROTTLES = { brokers: [], topics: [] };
 
@@ -19,7 +18,7 @@ async function started(brokers: number) {
     return { status: answer.status, ...JSON.parse((await answer.text()) || '{}') };
   };
   const call = through(1);
-  const shows = (path: string, wanted: object) => expect.poll(() => call('GET', path), PATIENT).toMatchObject(wanted);
+  const shows = (path: string, wanted: object) => expect.poll(() => call('GET', path)).toMatchObject(wanted);
   const ends = (state: string) => shows('/cluster/operation', { operation: { state } });
   await call('POST', '/topics', { name: 'orders', partitions: 1, replicationFactor: 1 });
   return { cluster, through, call, shows, ends };
@@ -51,9 +50,7 @@ test('operations have a preview, and go on after their request', { timeout }, as
 
   const off = { direction: 'downgrade', levels: { 'streams.version': 0 } };
   const changes = { features: [{ feature: 'streams.version', from: 1, to: 0 }], changed: false };
-  await expect
-    .poll(() => call('PATCH', '/cluster/features', { ...off, preview: true }), PATIENT)
-    .toMatchObject(changes);
+  await expect.poll(() => call('PATCH', '/cluster/features', { ...off, preview: true })).toMatchObject(changes);
   await call('PATCH', '/cluster/features', off);
   await shows('/cluster/features', {
     features: expect.arrayContaining([{ feature: 'streams.version', min: 0, max: 1, level: 0 }]),
@@ -96,7 +93,7 @@ test('a stop, and the stop of its broker, leave no move and no throttle', { time
   }
 
   await expect
-    .poll(() => call('POST', '/cluster/nodes/4/replacement', { preview: true }), PATIENT)
+    .poll(() => call('POST', '/cluster/nodes/4/replacement', { preview: true }))
     .toMatchObject({ steps: ['node 4 must start with an empty disk'] });
   await call('POST', '/cluster/nodes/4/replacement', {});
   await shows('/cluster/operation', { operation: { steps: [expect.stringContaining('waiting until it runs')] } });

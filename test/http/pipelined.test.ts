@@ -1,11 +1,13 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { type AddressInfo, connect } from 'node:net';
-import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { watchPipelined } from '../../src/http/server/pipelined.ts';
 import { SystemClock } from '../../src/platform/clock.ts';
 import { Scheduler } from '../../src/platform/scheduler.ts';
-import { metric, startHttp, type TestHttp } from './support.ts';
+import { eventually } from '../support/eventually.ts';
+import { HTTP_NEVER_MS } from '../support/timeouts.ts';
+import { LONG_WAITS, metric, startHttp, type TestHttp } from './support.ts';
 
 const REQUESTS = 8;
 
@@ -18,19 +20,19 @@ async function hangUp({ httpPort }: TestHttp, path: string, areUnderWay: () => P
   const socket = connect(httpPort, '127.0.0.1');
   await once(socket, 'connect');
   socket.write(asked(path).repeat(REQUESTS));
-  await vi.waitFor(areUnderWay, 5000);
+  await eventually(areUnderWay);
   socket.destroy();
 }
 
 describe('requests that were pipelined when their connection closed', () => {
   test('give back their places', async () => {
-    const http = await startHttp();
+    const http = await startHttp(LONG_WAITS);
     await http.call('POST', '/topics', { name: 't' });
     // With the request that asks.
     const inFlight = (count: number) => async () =>
       expect(await metric(http, 'samsa_http_in_flight_requests')).toBe(count + 1);
-    await hangUp(http, '/consume?topic=t&wait=30000', inFlight(REQUESTS));
-    await vi.waitFor(inFlight(0), 5000);
+    await hangUp(http, `/consume?topic=t&wait=${HTTP_NEVER_MS}`, inFlight(REQUESTS));
+    await eventually(inFlight(0));
     expect(await metric(http, 'samsa_http_in_flight_bytes')).toBe(0);
   });
 
@@ -43,7 +45,7 @@ describe('requests that were pipelined when their connection closed', () => {
       expect(await metric(http, 'samsa_http_in_flight_requests')).toBe(waiting + 1);
     };
     await hangUp(http, '/topics/t/stream?offset=earliest', streams(1, REQUESTS - 1));
-    await vi.waitFor(streams(0, 0), 5000);
+    await eventually(streams(0, 0));
   });
 });
 
@@ -54,7 +56,7 @@ test('one connection cannot use up the request limit: only a few requests may wa
   onTestFinished(() => void socket.destroy());
   socket.write(asked('/topics/t/stream') + asked('/topics').repeat(500));
   await Promise.race([once(socket, 'close'), once(socket, 'data')]);
-  await vi.waitFor(async () => expect(await metric(http, 'samsa_http_in_flight_requests')).toBeLessThan(50), 5000);
+  await eventually(async () => expect(await metric(http, 'samsa_http_in_flight_requests')).toBeLessThan(50));
 });
 
 test('invalid HTTP does not change the answer to the request before it', async () => {

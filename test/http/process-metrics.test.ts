@@ -4,6 +4,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { processMetrics } from '../../src/http/observability/process-metrics.ts';
 import { startBroker } from '../../src/index.ts';
 import { ProcessWatch } from '../../src/platform/process-watch.ts';
+import { eventually } from '../support/eventually.ts';
 import { parsePrometheus } from '../support/prometheus.ts';
 import { startHttp } from './support.ts';
 
@@ -27,7 +28,7 @@ test('garbage collections are counted by kind, in buckets that add up', { tags: 
   const { url } = await startHttp();
   const scrape = async () => parsePrometheus(await (await fetch(`${url}/metrics`)).text());
   await scrape();
-  await vi.waitFor(async () => {
+  await eventually(async () => {
     // Much that is soon of no use has a collection of the young generation follow.
     for (let i = 0; i < 50; i++) Array.from({ length: 20_000 }, (_, at) => ({ at }));
     const families = await scrape();
@@ -36,7 +37,7 @@ test('garbage collections are counted by kind, in buckets that add up', { tags: 
     expect(count).toBeGreaterThan(0);
     expect(samples.get('nodejs_gc_duration_seconds_bucket{kind="minor",le="+Inf"}')).toBe(count);
     expect(samples.get('nodejs_gc_duration_seconds_sum{kind="minor"}')).toBeGreaterThan(0);
-  }, 10_000);
+  });
 });
 
 test('a broker that is closed watches the process no more', async () => {

@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
-import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import {
   shareGroupDescribeRequest,
   shareGroupDescribeResponse,
@@ -8,14 +8,16 @@ import {
 import { type EmbeddedBroker, startBroker } from '../../src/index.ts';
 import { AclOperation, ResourceType } from '../../src/metadata/image/acls.ts';
 import { cli } from '../cli/client/support.ts';
+import { eventually } from '../support/eventually.ts';
+import { HTTP_NEVER_MS, POLL_TIMEOUT_MS } from '../support/timeouts.ts';
 import { ALICE, allowAlice, ask, BOB, startSasl, WITH_ACLS } from './logins.ts';
-import { callOn, metric, startHttp } from './support.ts';
+import { callOn, LONG_WAITS, metric, startHttp } from './support.ts';
 import { Client } from './websocket-client.ts';
 
 let broker: EmbeddedBroker;
 beforeAll(async () => {
   // Otherwise a WebSocket would miss heartbeats when the clock is advanced.
-  const configs = { 'http.listeners': 'http://127.0.0.1:0', 'http.stream.heartbeat.ms': 600_000 };
+  const configs = { ...LONG_WAITS, 'http.listeners': 'http://127.0.0.1:0', 'http.stream.heartbeat.ms': 600_000 };
   broker = await startBroker({ topics: { jobs: 1 }, configs });
 });
 afterEach(() => broker.reset());
@@ -29,6 +31,8 @@ const add = (...values: string[]) =>
     values.map((value) => ({ value })),
   );
 const receive = async (query = '') => (await post(`receive${query}`)).body.messages;
+/** Waits for a message. Without a wait, a slow broker may respond before it has loaded the partition. */
+const awaitMessages = (max = 1) => receive(`?max=${max}&wait=${HTTP_NEVER_MS}`);
 const settle = ({ receipt }: { receipt: string }, outcome?: string) =>
   post('acknowledge', { receipts: [receipt], outcome });
 
@@ -67,7 +71,7 @@ describe('receive, acknowledge, extend', () => {
   });
 
   test('waiting requests get one new message each, and a released one', async () => {
-    const waiting = [receive('?wait=20000'), receive('?wait=20000'), receive('?wait=20000')];
+    const waiting = [awaitMessages(), awaitMessages(), awaitMessages()];
     await add('a', 'b');
     const [first] = await Promise.race(waiting);
     await settle(first, 'release');
@@ -77,11 +81,11 @@ describe('receive, acknowledge, extend', () => {
 
   test('a lock expires unless it is extended, and the old receipt cannot end the new delivery', async () => {
     await add('kept', 'dropped');
-    const [kept, dropped] = await receive('?max=2');
+    const [kept, dropped] = await awaitMessages(2);
     await broker.clock.advance(15_000);
     expect((await post('extend', { receipts: [kept.receipt] })).body.results[0].lockMs).toBeGreaterThan(20_000);
     await broker.clock.advance(15_000);
-    expect(await receive('?max=2')).toMatchObject([{ value: 'dropped', deliveryCount: 2 }]);
+    expect(await awaitMessages(2)).toMatchObject([{ value: 'dropped', deliveryCount: 2 }]);
     const { body } = await post('acknowledge', { receipts: [dropped.receipt, kept.receipt] });
     expect(body.results).toEqual([
       expect.objectContaining({ error: 'INVALID_RECORD_STATE' }),
@@ -96,21 +100,21 @@ describe('receive, acknowledge, extend', () => {
       ['a', 'b', 'c', 'd'].map((value) => ({ value })),
       { compression: 'gzip' },
     );
-    const [a, , c] = await receive('?max=3');
+    const [a, , c] = await awaitMessages(3);
     await Promise.all([settle(a, 'release'), settle(c, 'release')]);
     const values: string[] = [];
-    while (values.length < 3) for (const { value } of await receive('?max=3&wait=20000')) values.push(value);
+    while (values.length < 3) for (const { value } of await awaitMessages(3)) values.push(value);
     expect(values).toEqual(['a', 'c', 'd']);
   });
 
   test('an idle worker leaves, and then the queue can be reset', async () => {
     await add('a');
-    await settle((await receive())[0]);
+    await settle((await awaitMessages())[0]);
     const reset = () => callOn(broker.httpUrl, 'POST', '/groups/jobs/offsets', { to: 'earliest' });
     expect((await reset()).body.error).toBe('NON_EMPTY_GROUP');
     await broker.clock.advance(10_000);
     await expect.poll(async () => (await reset()).body.offsets).toMatchObject([{ topic: 'jobs', partition: 0, to: 0 }]);
-    expect(await receive()).toMatchObject([{ value: 'a', deliveryCount: 1 }]);
+    expect(await awaitMessages()).toMatchObject([{ value: 'a', deliveryCount: 1 }]);
   });
 
   test('mistakes are named', async () => {
@@ -131,7 +135,7 @@ describe('the state of a queue', () => {
   test('counts what waits, is in flight and fails, also when no worker is left', async () => {
     await post('settings', { attempts: 4, retryDelayMs: 60_000 });
     await add('done', 'failing', 'running', 'waiting', 'waiting too');
-    const [done, failing, running] = await receive('?max=3');
+    const [done, failing, running] = await awaitMessages(3);
     await Promise.all([settle(done), settle(failing, 'release')]);
     expect((await get('/queues/jobs')).body).toMatchObject({
       ...{ waiting: 3, inFlight: 1, retrying: 1, attempts: 4, lockMs: 30_000, deadLetterTopic: null },
@@ -158,15 +162,15 @@ describe('the state of a queue', () => {
     await post('settings', { deadLetterTopic: 'dlq.jobs' });
     await broker.produce('jobs', { key: 'k', value: 'v', headers: { h: 'original' } });
     await broker.produce('secrets', { value: 'other' });
-    await settle((await receive())[0], 'reject');
-    const [letter] = await broker.waitForRecords('dlq.jobs', 1, 20_000);
+    await settle((await awaitMessages())[0], 'reject');
+    const [letter] = await broker.waitForRecords('dlq.jobs', 1, POLL_TIMEOUT_MS);
     expect((await get('/queues/jobs')).body).toMatchObject({ deadLetterTopic: 'dlq.jobs', deadLetters: 1 });
     expect((await post('send-back', { partition: 0, offset: 0 })).body).toEqual({
       topic: 'jobs',
       partition: 0,
       offset: 1,
     });
-    const [again] = await receive();
+    const [again] = await awaitMessages();
     expect([again.key, again.value, again.headers, again.deliveryCount]).toEqual(['k', 'v', { h: 'original' }, 1]);
     await broker.produce('dlq.jobs', { headers: { ...letter!.headers, '__dlq.errors.topic': 'secrets' } });
     for (const place of [
@@ -195,9 +199,9 @@ describe('a worker over a WebSocket', () => {
       { type: 'acknowledged' },
       { type: 'refused', problem: { status: 409 } },
     ]);
-    expect(await receive()).toMatchObject([{ value: 'c', deliveryCount: 1 }]);
+    expect(await awaitMessages()).toMatchObject([{ value: 'c', deliveryCount: 1 }]);
     client.socket.terminate();
-    expect(await receive('?wait=20000')).toMatchObject([{ value: 'b', deliveryCount: 2 }]);
+    expect(await awaitMessages()).toMatchObject([{ value: 'b', deliveryCount: 2 }]);
   });
 
   test('is told of an invalid frame and of a missing topic', async () => {
@@ -214,7 +218,7 @@ test("logins and ACLs apply, and a receipt is only its user's", async () => {
   const http = await startSasl({ ...WITH_ACLS, 'share.coordinator.state.topic.num.partitions': '1' });
   const as = (user: string | undefined, path: string, body = {}) => ask(http, `/queues/jobs/${path}`, user, body);
   await ask(http, '/produce', BOB, { topic: 'jobs', records: [{ value: 'a' }, { value: 'b' }] });
-  const [ofBob] = (await as(BOB, 'receive')).body.messages;
+  const [ofBob] = (await as(BOB, 'receive?wait=30000')).body.messages;
   expect((await as(undefined, 'receive')).status).toBe(401);
   await allowAlice(http, [[ResourceType.TOPIC, 'jobs', AclOperation.DESCRIBE]]);
   expect((await as(ALICE, 'receive')).body.error).toBe('GROUP_AUTHORIZATION_FAILED');
@@ -222,7 +226,7 @@ test("logins and ACLs apply, and a receipt is only its user's", async () => {
   await allowAlice(http, [[ResourceType.GROUP, 'jobs', AclOperation.READ]]);
   expect((await as(ALICE, 'receive')).body.error).toBe('TOPIC_AUTHORIZATION_FAILED');
   await allowAlice(http, [[ResourceType.TOPIC, 'jobs', AclOperation.READ]]);
-  expect((await as(ALICE, 'receive')).body.messages).toMatchObject([{ value: 'b' }]);
+  expect((await as(ALICE, 'receive?wait=30000')).body.messages).toMatchObject([{ value: 'b' }]);
   expect((await ask(http, '/queues/jobs', ALICE)).body).toMatchObject({ inFlight: 2, attempts: null });
   expect((await as(ALICE, 'settings', { attempts: 2 })).status).toBe(403);
   expect((await as(ALICE, 'acknowledge', { receipts: [ofBob.receipt] })).status).toBe(409);
@@ -243,21 +247,24 @@ test('a lack of memory does not use up the attempts of a message', async () => {
   );
   await expect.poll(heldBytes).toBeGreaterThanOrEqual(15_000);
   // More often than the queue has attempts.
-  for (let count = 0; count < 6; count++) expect((await http.call('POST', '/queues/jobs/receive')).status).toBe(503);
+  for (let count = 0; count < 6; count++)
+    expect((await http.call('POST', '/queues/jobs/receive?wait=30000')).status).toBe(503);
   upload.destroy();
   await expect.poll(heldBytes).toBe(0);
-  expect((await http.call('POST', '/queues/jobs/receive')).body.messages).toMatchObject([{ deliveryCount: 2 }]);
+  expect((await http.call('POST', '/queues/jobs/receive?wait=30000')).body.messages).toMatchObject([
+    { deliveryCount: 2 },
+  ]);
 });
 
 test('a request that waits for messages leaves its place in http.max.in.flight.requests to others', async () => {
-  const http = await startHttp({ 'http.max.in.flight.requests': '1' });
+  const http = await startHttp({ ...LONG_WAITS, 'http.max.in.flight.requests': '1' });
   const client = http.broker.localClient({});
   await client.createTopics([{ name: 'jobs', numPartitions: 1, replicationFactor: 1 }]);
-  const waiting = http.call('POST', '/queues/jobs/receive?wait=30000');
+  const waiting = http.call('POST', `/queues/jobs/receive?wait=${HTTP_NEVER_MS}`);
   // The request waits when its consumer has joined the group.
   const describeGroup = [shareGroupDescribeRequest, shareGroupDescribeResponse] as const;
   const members = async () => (await client.request(describeGroup, 1, { groupIds: ['jobs'] })).groups[0]!.members;
-  await vi.waitFor(async () => expect(await members()).toHaveLength(1), 20_000);
+  await eventually(async () => expect(await members()).toHaveLength(1));
   expect((await http.call('GET', '/topics')).status).toBe(200);
   await client.produce('jobs', [{ value: 'a' }]);
   expect((await waiting).body.messages).toMatchObject([{ value: 'a' }]);

@@ -1,6 +1,7 @@
 import { request as httpRequest } from 'node:http';
-import { describe, expect, test, vi } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import type { Logger } from '../../src/platform/logging/logger.ts';
+import { eventually } from '../support/eventually.ts';
 import { sharedHttp } from './support.ts';
 
 const startHttp = sharedHttp();
@@ -85,10 +86,10 @@ describe('REST Proxy: hostile requests', () => {
       const options = { method: 'POST', headers: { 'content-type': JSON_V2, 'content-length': 100 }, agent: false };
       const held = httpRequest(`${http.url}/topics/t`, options).on('error', () => {});
       held.flushHeaders();
-      await vi.waitFor(async () => {
+      await eventually(async () => {
         const { status, body } = await send(http.url, 'GET', path, JSON_V2, undefined);
         expect([status, body.error_code]).toEqual([503, 503]);
-      }, 10_000);
+      });
       held.destroy();
       expect(lines).toEqual([]);
     },

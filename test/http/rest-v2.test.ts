@@ -1,8 +1,10 @@
 import { request as httpRequest } from 'node:http';
-import { describe, expect, test, vi } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { joinGroupRequest, joinGroupResponse } from '../../protocol/schema/11-join-group.ts';
 import { describeGroupsRequest, describeGroupsResponse } from '../../protocol/schema/15-describe-groups.ts';
 import { AdjustableClock } from '../../src/platform/adjustable-clock.ts';
+import { ShortTimersClock, StoppedClock } from '../support/clocks.ts';
+import { eventually } from '../support/eventually.ts';
 import { sharedHttp, startHttp as startOwnHttp, type TestHttp } from './support.ts';
 
 const startHttp = sharedHttp();
@@ -131,6 +133,9 @@ describe('REST Proxy v2: topics and producing', () => {
   });
 });
 
+/** The largest `timeout` of a request for records. */
+const LONGEST_WAIT_MS = 30_000;
+
 describe('REST Proxy v2: consumers', () => {
   async function consumer(http: TestHttp, settings: object, group = 'g'): Promise<string> {
     const { status, body } = await rest(http, 'POST', `/consumers/${group}`, { body: settings });
@@ -139,8 +144,8 @@ describe('REST Proxy v2: consumers', () => {
     expect(base).toBe(`http://127.0.0.1:${http.httpPort}/consumers/${group}/instances/${id}`);
     return new URL(base).pathname;
   }
-  const records = async (http: TestHttp, path: string, accept = JSON_V2) => {
-    const answer = await rest(http, 'GET', `${path}/records?timeout=2000`, { accept });
+  const records = async (http: TestHttp, path: string, accept = JSON_V2, timeoutMs = LONGEST_WAIT_MS) => {
+    const answer = await rest(http, 'GET', `${path}/records?timeout=${timeoutMs}`, { accept });
     expect(answer).toMatchObject({ status: 200, type: expect.stringContaining(accept) });
     return answer.body;
   };
@@ -230,7 +235,7 @@ describe('REST Proxy v2: consumers', () => {
     const read: number[] = [];
     // The second one joins while the first one reads: what was not committed before is read again by nobody else.
     while (read.length < values.length) {
-      const answers = await Promise.all(paths.map((path) => records(http, path)));
+      const answers = await Promise.all(paths.map((path) => records(http, path, JSON_V2, 2000)));
       read.push(...answers.flat().map(({ value }) => value));
     }
     expect([...new Set(read)].sort((a, b) => a - b)).toEqual(values);
@@ -247,11 +252,11 @@ describe('REST Proxy v2: consumers', () => {
     for (const path of [first, second]) await rest(http, 'POST', `${path}/subscription`, { body: { topics: ['t'] } });
     await rest(http, 'POST', '/topics/t', json([{ value: 0, partition: 0 }]));
     const next = async (...paths: string[]): Promise<unknown[]> => {
-      const read = (await Promise.all(paths.map((path) => records(http, path)))).flat();
+      const read = (await Promise.all(paths.map((path) => records(http, path, JSON_V2, 2000)))).flat();
       return read.length > 0 ? read : next(...paths);
     };
     expect(await next(first)).toMatchObject([{ value: 0 }]);
-    expect(await records(http, second)).toEqual([]);
+    expect(await records(http, second, JSON_V2, 2000)).toEqual([]);
     await rest(http, 'POST', '/topics/t', json([{ value: 1, partition: 1 }]));
     expect(await next(first, second)).toMatchObject([{ value: 1 }]);
     await rest(http, 'DELETE', second);
@@ -276,7 +281,7 @@ describe('REST Proxy v2: no message of a consumer is lost', () => {
     if (topics.length > 0) await rest(http, 'POST', `${pathname}/subscription`, { body: { topics } });
     return pathname;
   };
-  const values = async (http: TestHttp, path: string, query = 'timeout=2000') => {
+  const values = async (http: TestHttp, path: string, query = `timeout=${LONGEST_WAIT_MS}`) => {
     const { status, body } = await rest(http, 'GET', `${path}/records?${query}`, { accept: JSON_V2 });
     return status === 200 ? body.map(({ value }: { value: unknown }) => value) : body.error_code;
   };
@@ -285,7 +290,7 @@ describe('REST Proxy v2: no message of a consumer is lost', () => {
     const http = await startHttp();
     await rest(http, 'POST', '/topics/t', json([{ value: 'a' }, { value: 'b' }, { value: 'c' }]));
     const path = await subscribed(http);
-    expect(await values(http, path, 'timeout=2000&max_bytes=1')).toEqual(['a']);
+    expect(await values(http, path, `timeout=${LONGEST_WAIT_MS}&max_bytes=1`)).toEqual(['a']);
     await rest(http, 'DELETE', `${path}/subscription`);
     await rest(http, 'POST', `${path}/subscription`, { body: { topics: ['t'] } });
     expect(await values(http, path)).toEqual(['b', 'c']);
@@ -367,7 +372,8 @@ describe('REST Proxy v2: no message of a consumer is lost', () => {
   });
 
   test('a stop does not wait for a group that an instance waits for', { tags: 'long' }, async () => {
-    const http = await startOwnHttp();
+    // Neither the rebalance nor a request can time out.
+    const http = await startOwnHttp({}, { clock: new ShortTimersClock(15_000), brokerClock: new StoppedClock() });
     await http.call('POST', '/topics', { name: 't' });
     const path = await subscribed(http);
     // Answered when the group has a coordinator.
@@ -383,13 +389,11 @@ describe('REST Proxy v2: no message of a consumer is lost', () => {
     await raw.request(api, 5, { ...join, memberId });
     const waiting = rest(http, 'GET', `${path}/records`, { accept: JSON_V2 }).catch(() => {});
     const client = http.broker.localClient();
-    await vi.waitFor(async () => {
+    await eventually(async () => {
       const { groups } = await client.request([describeGroupsRequest, describeGroupsResponse], 5, { groups: ['g'] });
       expect(groups[0]!.groupState).toBe('PreparingRebalance');
-    }, 10_000);
-    const startedMs = performance.now();
+    });
     await http.http.stop();
-    expect(performance.now() - startedMs).toBeLessThan(15_000);
     await waiting;
   });
 });

@@ -1,8 +1,9 @@
 import { once } from 'node:events';
 import { type IncomingMessage, request } from 'node:http';
-import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { JsonStream } from '../../src/http/rest-proxy/v3/json-stream.ts';
 import { cli } from '../cli/client/support.ts';
+import { eventually } from '../support/eventually.ts';
 import { metric, sharedHttp, type TestHttp } from './support.ts';
 import { Client } from './websocket-client.ts';
 
@@ -246,7 +247,7 @@ describe('REST Proxy v3: producing', () => {
       stream.end(record.slice(2000));
       expect(JSON.parse(String((await once(answer, 'data'))[0])).error_code).toBe(200);
     }
-    await vi.waitFor(async () => expect(await metric(http, 'samsa_http_in_flight_bytes')).toBe(0), 5000);
+    await eventually(async () => expect(await metric(http, 'samsa_http_in_flight_bytes')).toBe(0));
   });
 
   test('an invalid record is reported in its position, after the results of the earlier ones', async () => {
@@ -304,12 +305,10 @@ describe('REST Proxy v3: producing', () => {
 
   test('many small pieces cost no more than few large ones', { tags: 'long' }, () => {
     const stream = new JsonStream(2 ** 22);
-    const object = `{"a":"${'x'.repeat(400_000)}"}`;
+    // Quadratic time would be half an hour.
+    const object = `{"a":"${'x'.repeat(2_000_000)}"}`;
     const found: string[] = [];
-    const startedMs = performance.now();
     for (const char of object) found.push(...stream.push(Buffer.from(char)));
-    // Quadratic it takes more than a minute.
-    expect(performance.now() - startedMs).toBeLessThan(15_000);
     expect(found).toEqual([object]);
   });
 });

@@ -1,8 +1,10 @@
 import { get } from 'node:http';
-import { describe, expect, test, vi } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { AdjustableClock } from '../../src/platform/adjustable-clock.ts';
+import { eventually } from '../support/eventually.ts';
+import { HTTP_NEVER_MS } from '../support/timeouts.ts';
 import { EventReader } from './event-reader.ts';
-import { addPartitions, sharedHttp, startHttp as startOwnHttp } from './support.ts';
+import { addPartitions, LONG_WAITS, sharedHttp, startHttp as startOwnHttp } from './support.ts';
 
 const startHttp = sharedHttp();
 
@@ -119,13 +121,13 @@ describe('server-sent events', () => {
   });
 
   test('above the limit, browsers get a retry time, and other clients a 503', async () => {
-    const { call, url } = await startHttp({ 'http.max.in.flight.requests': '1' });
+    const { call, url } = await startHttp({ ...LONG_WAITS, 'http.max.in.flight.requests': '1' });
     await call('POST', '/topics', { name: 't' });
     const waiting = await EventReader.open(`${url}/topics/t/stream`);
     waiting.close();
-    const held = get(`${url}/consume?topic=t&wait=30000`);
+    const held = get(`${url}/consume?topic=t&wait=${HTTP_NEVER_MS}`);
     held.on('error', () => {});
-    await vi.waitFor(async () => expect((await call('GET', '/topics')).status).toBe(503), 5000);
+    await eventually(async () => expect((await call('GET', '/topics')).status).toBe(503));
     expect((await call('GET', '/topics/t/stream')).status).toBe(503);
     const answers = await Promise.all(
       [1, 2].map(async () => {
@@ -140,10 +142,10 @@ describe('server-sent events', () => {
     expect(retriesMs[0]).not.toBe(retriesMs[1]);
     held.destroy();
     // What will not pass is told by its status, which ends an EventSource.
-    await vi.waitFor(async () => {
+    await eventually(async () => {
       const none = await fetch(`${url}/topics/none/stream`, { headers: { accept: 'text/event-stream' } });
       expect(none.status).toBe(404);
-    }, 5000);
+    });
   });
 
   test('a stop ends them', async () => {
@@ -156,7 +158,6 @@ describe('server-sent events', () => {
   });
 
   test('a reader that does not read stops the stream’s reads, and gets everything later', {
-    timeout: 30_000,
     tags: 'long',
   }, async () => {
     let readBytes = 0;

@@ -9,6 +9,7 @@ import { type Logger, silentLogger } from '../../src/platform/logging/logger.ts'
 import type { Tracing } from '../../src/platform/tracing.ts';
 import { type Finish, shared } from '../support/shared.ts';
 import { startTestBroker, type TestBroker } from '../support/test-broker.ts';
+import { HTTP_NEVER_MS, NEVER_MS } from '../support/timeouts.ts';
 
 export interface TestHttp extends TestBroker {
   readonly http: HttpServer;
@@ -30,18 +31,38 @@ export interface TestHttpOptions {
   readonly onFetched?: (bytes: number) => void;
   /** May change what the broker's clients do, each when it is made. */
   readonly onClient?: (client: LocalClient) => void;
+  /** Of the HTTP server. */
   readonly clock?: Clock;
+  readonly brokerClock?: Clock;
   readonly logger?: Logger;
   readonly tracing?: Tracing;
   readonly finish?: Finish;
 }
 
+/** Settings that allow `wait=${HTTP_NEVER_MS}`. */
+export const LONG_WAITS = { 'http.consume.max.wait.ms': String(HTTP_NEVER_MS) };
+
+/** Settings with which a member that does not leave its group stays in it for the rest of the test. */
+export const ENDLESS_SESSIONS = {
+  'group.consumer.session.timeout.ms': String(NEVER_MS),
+  'group.consumer.max.session.timeout.ms': String(NEVER_MS),
+};
+
 /** A broker with HTTP on a free port, stopped with the test. */
 export async function startHttp(
   settings: Record<string, string> = {},
-  { onFetched, onClient, clock, logger = silentLogger, tracing, finish = onTestFinished }: TestHttpOptions = {},
+  {
+    onFetched,
+    onClient,
+    clock,
+    brokerClock,
+    logger = silentLogger,
+    tracing,
+    finish = onTestFinished,
+  }: TestHttpOptions = {},
 ): Promise<TestHttp> {
-  const broker = await startTestBroker(settings, undefined, undefined, tracing, finish);
+  const ports = { tracing, ...(brokerClock === undefined ? {} : { clock: brokerClock }) };
+  const broker = await startTestBroker(settings, undefined, undefined, ports, finish);
   const { config } = loadBrokerConfig({
     set: Object.entries({ 'http.listeners': 'http://127.0.0.1:0', ...settings }).map(
       ([key, value]) => `${key}=${value}`,
@@ -61,9 +82,9 @@ export async function startHttp(
 }
 
 /** `startHttp` for tests that share brokers (`shared`), and so do not stop them. Those with options get their own. */
-export function sharedHttp(): typeof startHttp {
+export function sharedHttp(common: TestHttpOptions = {}): typeof startHttp {
   const get = shared(
-    (settings, finish) => startHttp(settings, { finish }),
+    (settings, finish) => startHttp(settings, { ...common, finish }),
     async ({ http, broker }) => {
       await http.reset();
       await broker.reset();
@@ -75,7 +96,7 @@ export function sharedHttp(): typeof startHttp {
 export async function addPartitions({ broker }: TestHttp, name: string, count: number): Promise<void> {
   const client = broker.localClient();
   const topics = [{ name, count, assignments: null }];
-  const request = { topics, timeoutMs: 10_000, validateOnly: false };
+  const request = { topics, timeoutMs: NEVER_MS, validateOnly: false };
   const { results } = await client.request([createPartitionsRequest, createPartitionsResponse], 3, request);
   if (results[0]!.errorCode !== 0) throw new Error(`CreatePartitions was answered ${results[0]!.errorCode}`);
   await client.close();

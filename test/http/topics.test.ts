@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { AclOperation, CLUSTER_NAME, ResourceType } from '../../src/metadata/image/acls.ts';
 import * as api from '../support/apis.ts';
+import { NEVER_MS } from '../support/timeouts.ts';
 import { ALICE, allowAlice, ask, BOB, sharedSasl, WITH_ACLS } from './logins.ts';
 import { sharedHttp } from './support.ts';
 
@@ -19,7 +20,7 @@ describe('GET /topics?sizes=true', () => {
     const admin = await connect();
     await admin.request(api.deleteRecords, 2, {
       topics: [{ name: 'full', partitions: [{ partitionIndex: 0, offset: 2 }] }],
-      timeoutMs: 10_000,
+      timeoutMs: NEVER_MS,
     });
     const { topics } = (await call('GET', '/topics?sizes=true')).body;
     expect(topics).toMatchObject([

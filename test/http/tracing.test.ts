@@ -2,9 +2,10 @@ import { context, propagation, SpanKind, SpanStatusCode, trace } from '@opentele
 import { AsyncLocalStorageContextManager } from '@opentelemetry/context-async-hooks';
 import { W3CTraceContextPropagator } from '@opentelemetry/core';
 import { BasicTracerProvider, InMemorySpanExporter, SimpleSpanProcessor } from '@opentelemetry/sdk-trace-base';
-import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { afterEach, describe, expect, onTestFinished, test } from 'vitest';
 import { startBroker } from '../../src/index.ts';
 import { openTelemetry } from '../../src/platform/open-telemetry.ts';
+import { eventually } from '../support/eventually.ts';
 import { startHttp } from './support.ts';
 
 /** What a program does that wants to be told; the spans that ended. */
@@ -41,7 +42,7 @@ describe('over HTTP', () => {
       body: JSON.stringify({ topic: 'greetings', value: 'Hello' }),
     });
     expect(response.status).toBe(200);
-    await vi.waitFor(() => expect(exporter.getFinishedSpans()).toHaveLength(2), 10_000);
+    await eventually(() => expect(exporter.getFinishedSpans()).toHaveLength(2));
     const [send, server] = exporter.getFinishedSpans();
     expect(server).toMatchObject({
       name: 'POST /produce',
@@ -68,10 +69,7 @@ describe('over HTTP', () => {
     await call('POST', '/produce', { topic: 't', value: 'x' });
     exporter.reset();
     await call('GET', '/consume?topic=t');
-    await vi.waitFor(
-      () => expect(exporter.getFinishedSpans().map(({ name }) => name)).toContain('GET /consume'),
-      10_000,
-    );
+    await eventually(() => expect(exporter.getFinishedSpans().map(({ name }) => name)).toContain('GET /consume'));
     const [poll, server] = exporter.getFinishedSpans();
     expect(poll).toMatchObject({ name: 'poll t', attributes: { 'messaging.operation.type': 'receive' } });
     expect(poll!.parentSpanContext?.spanId).toBe(server!.spanContext().spanId);

@@ -1,5 +1,5 @@
 import { EventEmitter, getEventListeners, setMaxListeners } from 'node:events';
-import { describe, expect, test, vi } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import type { WebSocket } from 'ws';
 import type { ConsumedMessage } from '../../src/client/messages.ts';
 import type { HttpContext } from '../../src/http/context.ts';
@@ -10,6 +10,7 @@ import { jsonWire } from '../../src/http/websocket/json.ts';
 import type { Delivery } from '../../src/http/websocket/wire.ts';
 import { SystemClock } from '../../src/platform/clock.ts';
 import { Scheduler } from '../../src/platform/scheduler.ts';
+import { eventually } from '../support/eventually.ts';
 import { sharedHttp } from './support.ts';
 import { Client } from './websocket-client.ts';
 
@@ -229,6 +230,6 @@ describe('abort signals of the server do not keep disconnected clients in memory
       await fetch(path, { method: 'DELETE' });
     }
     expect(dependants(stopping!)).toBe(0);
-    await vi.waitFor(() => expect(getEventListeners(stopping!, 'abort')).toHaveLength(before), 5000);
+    await eventually(() => expect(getEventListeners(stopping!, 'abort')).toHaveLength(before));
   });
 });

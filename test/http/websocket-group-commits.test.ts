@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { ErrorCode } from '../../protocol/errors.ts';
 import { GroupMembership } from '../../src/http/websocket/group-membership.ts';
 import { startTestBroker } from '../support/test-broker.ts';
+import { NEVER_MS } from '../support/timeouts.ts';
 import { watchedClient } from '../support/watched-client.ts';
 
 test('a repeated commit does not overwrite a later one', async () => {
@@ -26,7 +27,7 @@ test('a repeated commit does not overwrite a later one', async () => {
   });
   const membership = new GroupMembership({
     cluster: watched.cluster.apart(),
-    ...{ groupId: 'g', topic: 't', sessionTimeoutMs: 10_000, signal: left.signal },
+    ...{ groupId: 'g', topic: 't', sessionTimeoutMs: NEVER_MS, signal: left.signal },
     onAssigned: async () => isJoined(),
     onRevoking: () => new Map(),
     onRevoked: () => {},

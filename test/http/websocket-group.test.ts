@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { ErrorCode } from '../../protocol/errors.ts';
 import { offsetCommitRequest } from '../../protocol/schema/08-offset-commit.ts';
 import { offsetFetchRequest, offsetFetchResponse } from '../../protocol/schema/09-offset-fetch.ts';
@@ -7,7 +7,17 @@ import { joinGroupRequest, joinGroupResponse } from '../../protocol/schema/11-jo
 import { heartbeatRequest } from '../../protocol/schema/12-heartbeat.ts';
 import { findGroup } from '../../src/client/groups/groups.ts';
 import type { LocalClient } from '../../src/client/local/local-client.ts';
-import { sharedHttp, startHttp as startOwnHttp, type TestHttp, type TestHttpOptions } from './support.ts';
+import { SystemClock } from '../../src/platform/clock.ts';
+import { PacedClock } from '../../src/platform/paced-clock.ts';
+import { ShortTimersClock } from '../support/clocks.ts';
+import { eventually } from '../support/eventually.ts';
+import {
+  ENDLESS_SESSIONS,
+  sharedHttp,
+  startHttp as startOwnHttp,
+  type TestHttp,
+  type TestHttpOptions,
+} from './support.ts';
 import { Client } from './websocket-client.ts';
 
 const startHttp = sharedHttp();
@@ -19,7 +29,11 @@ const BRISK = {
     'group.min.session.timeout.ms': '1000',
     'group.max.session.timeout.ms': '3000',
   },
-  consumer: { 'group.consumer.min.heartbeat.interval.ms': '50', 'group.consumer.heartbeat.interval.ms': '50' },
+  consumer: {
+    ...ENDLESS_SESSIONS,
+    'group.consumer.min.heartbeat.interval.ms': '50',
+    'group.consumer.heartbeat.interval.ms': '50',
+  },
 };
 const PROTOCOLS = ['classic', 'consumer'] as const;
 
@@ -29,7 +43,10 @@ async function withMessages(
   { protocol = 'consumer', ...options }: TestHttpOptions & { readonly protocol?: keyof typeof BRISK } = {},
   start = startHttp,
 ): Promise<TestHttp> {
-  const started = await start(BRISK[protocol], options);
+  // A stall of the process must not end the short sessions.
+  const clock = new PacedClock(new SystemClock());
+  const paced = protocol === 'classic' ? { clock, brokerClock: clock } : {};
+  const started = await start(BRISK[protocol], { ...paced, ...options });
   await started.call('POST', '/topics', { name: 't', partitions });
   await write(started, partitions, 0, count);
   return started;
@@ -122,7 +139,7 @@ describe('a consumer of a group', { tags: 'long' }, () => {
     await first.until(({ type, offset }) => type === 'position' && offset === '0:2');
     first.socket.close();
     await once(first.socket, 'close');
-    await vi.waitFor(async () => expect((await describeGroup(http)).state).toBe('Empty'), 10_000);
+    await eventually(async () => expect((await describeGroup(http)).state).toBe('Empty'));
     const second = await member(http);
     second.send({ type: 'permit', count: 100 });
     expect(await second.next(3)).toMatchObject([
@@ -193,7 +210,7 @@ describe('a consumer of a group', { tags: 'long' }, () => {
     second.socket.terminate();
     const after = await first.until(({ type }) => type === 'assigned');
     expect(after.at(-1).offset.split(',')).toHaveLength(4);
-  }, 20_000);
+  });
 
   test('is told of revoked partitions after its acknowledged messages are committed', async () => {
     let go = (): void => {};
@@ -217,7 +234,7 @@ describe('a consumer of a group', { tags: 'long' }, () => {
     expect(told.at(-1)).toEqual({ type: 'revoked', offset: '0:2' });
     expect(await committed(http)).toEqual(new Map([[0, 2]]));
     expect(second.socket.readyState).toBe(second.socket.OPEN);
-  }, 20_000);
+  });
 
   test('whose coordinator is unavailable for a while stays, and commits later', async () => {
     let refusals = 3;
@@ -258,7 +275,7 @@ describe('a consumer of a group', { tags: 'long' }, () => {
       ['revoked', '0:0,1:0'],
       ['assigned', '0:0,1:0'],
     ]);
-  }, 20_000);
+  });
 
   test('that acknowledges messages of a revoked partition stays connected', async () => {
     const http = await withMessages(1, 1);
@@ -276,13 +293,13 @@ describe('a consumer of a group', { tags: 'long' }, () => {
   });
 
   test('leaves at once when its topic was deleted', async () => {
-    const http = await withMessages(1, 1, {}, startOwnHttp);
+    // Neither the server's grace period nor repeated retries can end the shutdown.
+    const http = await withMessages(1, 1, { clock: new ShortTimersClock(100) }, startOwnHttp);
     const client = await member(http);
     await client.next();
     expect((await http.call('DELETE', '/topics/t')).status).toBe(204);
-    const stoppedMs = performance.now();
     await http.http.stop();
-    expect(performance.now() - stoppedMs).toBeLessThan(4_000);
+    expect((await describeGroup(http)).members).toEqual([]);
   });
 
   test.each([

@@ -1,3 +1,4 @@
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { once } from 'node:events';
 import { request } from 'node:http';
 import type { Socket } from 'node:net';
@@ -8,12 +9,22 @@ import {
   consumerGroupDescribeResponse,
 } from '../../protocol/schema/69-consumer-group-describe.ts';
 import type { LocalClient } from '../../src/client/local/local-client.ts';
-import { metric, sharedHttp, startHttp as startOwnHttp, type TestHttp } from './support.ts';
+import { SystemClock } from '../../src/platform/clock.ts';
+import { PacedClock } from '../../src/platform/paced-clock.ts';
+import { nextTurn } from '../../src/platform/real-time.ts';
+import { StoppedClock } from '../support/clocks.ts';
+import { eventually } from '../support/eventually.ts';
+import { NEVER_MS } from '../support/timeouts.ts';
+import { ENDLESS_SESSIONS, metric, sharedHttp, startHttp as startOwnHttp, type TestHttp } from './support.ts';
 import { Client } from './websocket-client.ts';
 
 const startHttp = sharedHttp();
 
-const BEAT_MS = 200;
+/** On a paced clock: the clients are in this process, and cannot respond to pings while it is stalled. */
+function startBeating(): Promise<TestHttp> {
+  const clock = new PacedClock(new SystemClock());
+  return startHttp({ ...ENDLESS_SESSIONS, 'http.stream.heartbeat.ms': '200' }, { clock });
+}
 
 /** A client that answers nothing: neither pings nor a close. */
 async function silent(url: string): Promise<Socket> {
@@ -21,7 +32,7 @@ async function silent(url: string): Promise<Socket> {
     ...{ connection: 'Upgrade', upgrade: 'websocket' },
     ...{ 'sec-websocket-version': '13', 'sec-websocket-key': 'AAAAAAAAAAAAAAAAAAAAAA==' },
   };
-  const asked = request(url, { headers });
+  const asked = request(url, { headers, agent: false });
   asked.end();
   const [, socket] = (await once(asked, 'upgrade')) as [unknown, Socket];
   onTestFinished(() => void socket.destroy());
@@ -48,19 +59,19 @@ async function membersOf({ broker }: TestHttp, groupId: string): Promise<number>
 
 describe('a client that has vanished without a word', { tags: 'long' }, () => {
   test('is cut off, and its member leaves the group', async () => {
-    const http = await startHttp({ 'http.stream.heartbeat.ms': String(BEAT_MS) });
+    const http = await startBeating();
     await http.call('POST', '/topics', { name: 't' });
     const client = await Client.open(`${http.url}/topics/t/consume/ws?group=g`);
     await client.until(({ type }) => type === 'assigned');
     expect(await membersOf(http, 'g')).toBe(1);
     // Neither pings nor a close reach it.
     client.socket.pause();
-    await vi.waitFor(async () => expect(await membersOf(http, 'g')).toBe(0), 10_000);
+    await eventually(async () => expect(await membersOf(http, 'g')).toBe(0));
     expect(await metric(http, 'samsa_http_websockets')).toBe(0);
   });
 
   test('is cut off where it produces', async () => {
-    const http = await startHttp({ 'http.stream.heartbeat.ms': String(BEAT_MS) });
+    const http = await startBeating();
     await http.call('POST', '/topics', { name: 't' });
     const socket = await silent(`${http.url}/topics/t/produce/ws`);
     socket.resume();
@@ -69,7 +80,7 @@ describe('a client that has vanished without a word', { tags: 'long' }, () => {
 });
 
 test('a client that only answers pings stays', { tags: 'long' }, async () => {
-  const { call, url } = await startHttp({ 'http.stream.heartbeat.ms': String(BEAT_MS) });
+  const { call, url } = await startBeating();
   await call('POST', '/topics', { name: 't' });
   const client = await Client.consume(`${url}/topics/t/consume/ws`);
   for (let beats = 0; beats < 6; beats++) await once(client.socket, 'ping');
@@ -77,32 +88,42 @@ test('a client that only answers pings stays', { tags: 'long' }, async () => {
 });
 
 test('a slow client that does not answer pings stays connected while it reads', { tags: 'long' }, async () => {
-  const { call, url } = await startHttp({ 'http.stream.heartbeat.ms': '250' });
+  const clock = new StoppedClock();
+  const { call, url } = await startHttp({ 'http.stream.heartbeat.ms': '250' }, { clock });
   await call('POST', '/topics', { name: 't', partitions: 1 });
   const value = 'x'.repeat(500_000);
   for (let sent = 0; sent < 40; sent += 4) {
     await call('POST', '/produce', { topic: 't', records: Array.from({ length: 4 }, () => ({ value })) });
   }
+  const accepted: Socket[] = [];
+  const onAccepted = (message: unknown): void => void accepted.push((message as { socket: Socket }).socket);
+  subscribe('net.server.socket', onAccepted);
+  onTestFinished(() => void unsubscribe('net.server.socket', onAccepted));
   const socket = await silent(`${url}/topics/t/consume/ws?offset=earliest`);
   socket.write(frame(0x81, Buffer.from('{"type":"permit","count":40}')));
-  let [readBytes, isClosed] = [0, false];
-  socket.once('close', () => (isClosed = true));
-  const startedMs = performance.now();
-  while (performance.now() - startedMs < 1500) {
-    readBytes += socket.read()?.length ?? 0;
-    await new Promise((resolve) => setTimeout(resolve, 50));
+  const serverEnd = accepted.find(({ remotePort }) => remotePort === socket.localPort)!;
+  const sentBytes = () => serverEnd.bytesWritten - serverEnd.writableLength;
+  // Between two heartbeats the client reads just enough for the server to send more.
+  for (let beats = 0; beats < 4; beats++) {
+    while (serverEnd.writableLength === 0) await nextTurn();
+    const before = sentBytes();
+    await clock.advance(250);
+    expect(serverEnd.destroyed).toBe(false);
+    while (sentBytes() === before) {
+      socket.read();
+      await nextTurn();
+    }
   }
-  expect(isClosed).toBe(false);
-  expect(readBytes).toBeGreaterThan(1_000_000);
 });
 
 test('a stop does not wait for a client that does not say goodbye', { tags: 'long' }, async () => {
-  const { call, url, http } = await startOwnHttp();
+  const { call, url, http } = await startOwnHttp({ 'http.stream.heartbeat.ms': String(NEVER_MS) });
   await call('POST', '/topics', { name: 't' });
-  await silent(`${url}/topics/t/consume/ws`);
-  const startedMs = performance.now();
-  await http.stop();
-  expect(performance.now() - startedMs).toBeLessThan(8000);
+  const socket = await silent(`${url}/topics/t/consume/ws`);
+  // Otherwise `ws` would end the connection itself after 30 s. Samsa's clock is not affected.
+  vi.useFakeTimers({ toFake: ['setTimeout'] });
+  onTestFinished(() => void vi.useRealTimers());
+  await Promise.all([http.stop(), once(socket.resume(), 'close')]);
 });
 
 describe('frames count in http.max.in.flight.bytes', { tags: 'long' }, () => {
@@ -122,11 +143,11 @@ describe('frames count in http.max.in.flight.bytes', { tags: 'long' }, () => {
       socket.once('close', () => closed.push(at));
       socket.write(part);
     });
-    await vi.waitFor(() => expect(closed.length).toBeGreaterThan(0), 10_000);
+    await eventually(() => expect(closed.length).toBeGreaterThan(0));
     expect(closed.length).toBeLessThan(sockets.length);
     expect(await metric(http, 'samsa_http_in_flight_bytes')).toBeLessThanOrEqual(200_000);
     for (const socket of sockets) socket.destroy();
-    await vi.waitFor(async () => expect(await metric(http, 'samsa_http_in_flight_bytes')).toBe(0), 5000);
+    await eventually(async () => expect(await metric(http, 'samsa_http_in_flight_bytes')).toBe(0));
   });
 
   test('frames that are being written: a record above the limit is refused in order', async () => {
@@ -142,10 +163,7 @@ describe('frames count in http.max.in.flight.bytes', { tags: 'long' }, () => {
     const value = 'x'.repeat(60_000);
     // One is being written and the others wait until `http.request.max.bytes` of them do: then no more is read.
     client.send(...Array.from({ length: 4 }, (_, id) => ({ id, value })));
-    await vi.waitFor(
-      async () => expect(await metric(http, 'samsa_http_in_flight_bytes')).toBeGreaterThan(180_000),
-      5000,
-    );
+    await eventually(async () => expect(await metric(http, 'samsa_http_in_flight_bytes')).toBeGreaterThan(180_000));
     go();
     expect(await client.next(4)).toMatchObject([
       { id: 0, offset: 0 },

@@ -77,7 +77,7 @@ describe('after', () => {
     ['a power cut a prefix stays, with everything before the last flush', true, Number.MAX_SAFE_INTEGER],
     ['a power cut with flush.messages=1 nothing acknowledged is lost', true, 1],
     ['kill -9 nothing acknowledged is lost', false, Number.MAX_SAFE_INTEGER],
-  ])('%s', { timeout: 60_000, tags: 'both' }, async (_, tracksDurability, flushMessages) => {
+  ])('%s', { tags: 'both' }, async (_, tracksDurability, flushMessages) => {
     const keepsAll = flushMessages === 1 || !tracksDurability;
     for (const seed of seeds(5, 60)) {
       const random = seededRandom(seed);

@@ -187,7 +187,6 @@ describe('appends whose batches are made anew in a worker', () => {
   });
 
   it('have the same result as without a worker in any sequence of operations', {
-    timeout: 60_000,
     tags: 'both',
   }, async () => {
     for (const seed of seeds(3, 15)) {

@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { batches } from '../../protocol/records/batch.ts';
 import type { MetadataImage } from '../../src/metadata/image/image.ts';
 import { decodeRecord } from '../../src/metadata/image/records.ts';
@@ -9,6 +9,7 @@ import { defaultSnapshotConfig } from '../../src/metadata/snapshot-generator.ts'
 import { buildCheckpoint, parseCheckpoint } from '../../src/raft/checkpoint.ts';
 import { openRaftLog } from '../../src/raft/open-raft-log.ts';
 import { requestsTo } from '../support/controller.ts';
+import { eventually } from '../support/eventually.ts';
 import { TestNode } from './test-node.ts';
 
 const topic = (name: string, numPartitions = 2) => ({
@@ -57,7 +58,7 @@ describe('snapshots of the metadata', () => {
     await test.startBroker({ openLog: openRaftLog, snapshotConfig: eager });
     await requestsTo(test.node.controller).createTopics({ topics: [topic('a')], validateOnly: false });
     const end = test.node.image().offset + 1;
-    await vi.waitFor(() => expect(Number(written().at(-1)?.slice(0, 20))).toBe(end), 10_000);
+    await eventually(() => expect(Number(written().at(-1)?.slice(0, 20))).toBe(end));
     await test.stopBroker();
     const path = join(test.logDir, '__cluster_metadata-0', written().at(-1)!);
     const batches = parseCheckpoint(readFileSync(path), path);
@@ -87,7 +88,7 @@ describe('snapshots of the metadata', () => {
     }));
     await requestsTo(test.node.controller).incrementalAlterConfigs(resources, false);
     const end = test.node.image().offset + 1;
-    await vi.waitFor(() => expect(Number(written().at(-1)?.slice(0, 20))).toBe(end), 10_000);
+    await eventually(() => expect(Number(written().at(-1)?.slice(0, 20))).toBe(end));
     await test.stopBroker();
     const content = readFileSync(join(test.logDir, '__cluster_metadata-0', written().at(-1)!));
     const sizes = Array.from(batches(content), (batch) => batch.sizeInBytes);
@@ -111,7 +112,7 @@ describe('snapshots of the metadata', () => {
     for (let i = 0; i < 10; i++) {
       const before = written();
       await requestsTo(test.node.controller).createTopics({ topics: [topic(`t${i}`)], validateOnly: false });
-      await vi.waitFor(() => expect(written()).not.toEqual(before), 10_000);
+      await eventually(() => expect(written()).not.toEqual(before));
     }
     await test.stopBroker();
     expect(checkpoints()).toHaveLength(1);
@@ -124,7 +125,7 @@ describe('snapshots of the metadata', () => {
   it('go once they are older than metadata.max.retention.ms, without a new one being written', async () => {
     await test.startBroker({ openLog: openRaftLog, snapshotConfig: eager });
     await requestsTo(test.node.controller).createTopics({ topics: [topic('a')], validateOnly: false });
-    await vi.waitFor(() => expect(written().length).toBeGreaterThan(0), 10_000);
+    await eventually(() => expect(written().length).toBeGreaterThan(0));
     await test.stopBroker();
     const before = checkpoints();
     expect(before.length).toBeGreaterThan(1);
@@ -133,13 +134,10 @@ describe('snapshots of the metadata', () => {
     await test.clock.advance(540_000);
     expect(checkpoints()).toEqual(before);
     // Each look ends on the disk, and the next one is due a minute after it.
-    await vi.waitFor(
-      async () => {
-        await test.clock.advance(60_000);
-        expect(checkpoints()).toEqual(before.slice(-1));
-      },
-      { timeout: 10_000 },
-    );
+    await eventually(async () => {
+      await test.clock.advance(60_000);
+      expect(checkpoints()).toEqual(before.slice(-1));
+    });
     await test.node.close();
     await test.start({ openLog: openRaftLog });
     expect([...test.node.image().topicsByName.keys()]).toEqual(['a']);

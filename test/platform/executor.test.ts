@@ -6,6 +6,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 import { SystemClock } from '../../src/platform/clock.ts';
 import { type Executor, InlineExecutor } from '../../src/platform/workers/executor.ts';
 import { WorkerExecutor, type WorkerExecutorOptions } from '../../src/platform/workers/worker-executor.ts';
+import { POLL_TIMEOUT_MS } from '../support/timeouts.ts';
 import { bundle } from '../support/worker.ts';
 import { die, double, eat, errors, fail, flip, hold } from './executor-jobs.ts';
 
@@ -103,10 +104,7 @@ describe('an executor of worker threads', () => {
     expect(executor.threadCount).toBe(0);
     for (let n = 0; n < 20; n++) await executor.run(double, n);
     expect(executor.threadCount).toBe(1);
-    const deadline = performance.now() + 10_000;
-    while (executor.threadCount > 0 && performance.now() < deadline)
-      await new Promise((resolve) => setTimeout(resolve, 5));
-    expect(executor.threadCount).toBe(0);
+    await expect.poll(() => executor.threadCount).toBe(0);
     expect(await executor.run(double, 21)).toBe(42);
   });
 
@@ -172,7 +170,7 @@ describe('an executor of worker threads', () => {
   it.each([
     ['ends', die],
     ['runs out of memory', eat],
-  ])('fails the job whose worker %s, and no other', { timeout: 60_000 }, async (_, job) => {
+  ])('fails the job whose worker %s, and no other', async (_, job) => {
     const executor = workers({ threads: 1, maxHeapMb: 32 });
     const outcomes = await Promise.allSettled([
       executor.run(double, 1),
@@ -204,10 +202,10 @@ describe('an executor of worker threads', () => {
   it('keeps the process alive for a job, and not for an idle thread', async () => {
     const script = join(directory, 'main.cjs');
     await bundle('test/platform/executor-main.ts', { outfile: script });
-    const startMs = performance.now();
-    const { stdout, status } = spawnSync(process.execPath, [script, file], { encoding: 'utf8', timeout: 20_000 });
+    const { stdout, status } = spawnSync(process.execPath, [script, file], {
+      encoding: 'utf8',
+      timeout: POLL_TIMEOUT_MS,
+    });
     expect([stdout, status]).toEqual(['42\n', 0]);
-    // An idle thread lives for 10 s.
-    expect(performance.now() - startMs).toBeLessThan(8000);
   });
 });

@@ -2,6 +2,7 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { startCluster } from '../../src/index.ts';
 import { ALICE, ask, PLAIN } from '../http/logins.ts';
+import { POLL_TIMEOUT_MS } from '../support/timeouts.ts';
 
 async function start(configs = {}) {
   const cluster = await startCluster({ topics: { jobs: 3 }, configs });
@@ -44,16 +45,16 @@ test('each broker is killed in turn: all is done, and nothing again after its co
   // So the coordinators of the group and of its state, and each leader, are killed.
   for (const broker of cluster.brokers) {
     await send();
-    await cluster.waitFor(() => handled.size > sent - 140, 60_000);
+    await cluster.waitFor(() => handled.size > sent - 140, POLL_TIMEOUT_MS);
     await cluster.kill(broker);
     await send();
-    await cluster.waitFor(() => handled.size === sent, 60_000);
+    await cluster.waitFor(() => handled.size === sent, POLL_TIMEOUT_MS);
     await cluster.start(broker);
     const isInSync = async () =>
       (await cluster.client.metadata(null)).topics.every(({ partitions }) =>
         partitions.every(({ isrNodes }) => isrNodes.length === 3),
       );
-    await cluster.waitFor(isInSync, 60_000);
+    await cluster.waitFor(isInSync, POLL_TIMEOUT_MS);
   }
   await jobs.close();
   expect(repeated).toEqual([]);

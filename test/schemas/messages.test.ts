@@ -1,5 +1,6 @@
 /** Keys and values with schemas, over HTTP and on the command line. */
-import { beforeEach, describe, expect, test } from 'vitest';
+import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { SystemClock } from '../../src/platform/clock.ts';
 import { cli } from '../cli/client/support.ts';
 import { avro, jsonSchema, proto, sharedRegistry } from './support.ts';
 
@@ -37,6 +38,10 @@ describe('HTTP', () => {
   test.each(['oldest', 'newest'])('searches the fields of decoded values, %s first', async (order) => {
     const records = [1, 2, 3].map((count) => ({ value: { json: { city: 'Kraków', count } } }));
     await ask('POST /produce', { topic: 'orders', records, valueSchema: { subject: 'orders-value' } });
+    // A search ends after half a second. This one takes no time.
+    const nowMs = new SystemClock().monotonic();
+    const stopped = vi.spyOn(SystemClock.prototype, 'monotonic').mockReturnValue(nowMs);
+    onTestFinished(() => stopped.mockRestore());
     const found = await consume(`decode=true&order=${order}&search=${encodeURIComponent('count count:>2')}`);
     expect(found.messages).toMatchObject([{ offset: 2, value: '{"city":"Kraków","count":3}', valueSchema }]);
   });

@@ -1,6 +1,7 @@
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { startBroker, startCluster } from '../../src/index.ts';
 import { seeds } from '../support/long.ts';
+import { POLL_TIMEOUT_MS } from '../support/timeouts.ts';
 import { type Ask, avro, optional, registryAt, sharedRegistry } from './support.ts';
 
 const { broker, ask } = await sharedRegistry();
@@ -139,7 +140,7 @@ describe('the topic', () => {
     await own.waitFor(async () => {
       await own.produce('_schemas', { key: 'filler', value: '' });
       expect((await recordsOf(own)).filter(([other]) => other === key)).toEqual([]);
-    }, 60_000);
+    }, POLL_TIMEOUT_MS);
     expect((await askOwn('GET /subjects')).body).toEqual([]);
   });
 });
@@ -162,7 +163,7 @@ describe('several brokers', () => {
 
   test.for(seeds(1, 3))(
     'give no id and no version twice, also while leaders die, %i',
-    { tags: ['both'], timeout: 120_000 },
+    { tags: ['both'] },
     async (seed) => {
       const cluster = await startCluster({ schemaRegistry: true, losesWrites: seed % 2 === 0 });
       onTestFinished(() => cluster.close());

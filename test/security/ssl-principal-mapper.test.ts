@@ -55,7 +55,6 @@ test('a pattern that only Java runs is refused, and not taken for another', () =
 
 test('a name of many parts does not hold the broker up', () => {
   const rule = `RULE:^${'(.*?),'.repeat(8)}C=(.*?)$/$1/`;
-  const startedAt = performance.now();
+  // An engine that backtracks would try 10^13 ways, and never finish.
   expect(() => new SslPrincipalMapper(rule).principalOf(`${'OU=a,'.repeat(200)}O=b`)).toThrow('no rule of');
-  expect(performance.now() - startedAt).toBeLessThan(2_000);
 });

@@ -1,4 +1,6 @@
 /** Runs of simulations, one a seed. `SEED` chooses one, `SEEDS` how many, from `FIRST_SEED` (1) on. */
+import { TEST_TIMEOUT_MS } from '../support/timeouts.ts';
+
 const { SEED, SEEDS, FIRST_SEED } = process.env;
 /** A seed takes up to two seconds, and several times as long on a busy machine. */
 const SEED_MS = 15_000;
@@ -15,7 +17,7 @@ function chosen(usual: Usual): readonly number[] {
 
 /** Vitest's options for a test of these seeds. */
 export function forSeeds(usual: Usual, seedMs = SEED_MS) {
-  return { timeout: 60_000 + chosen(usual).length * seedMs };
+  return { timeout: TEST_TIMEOUT_MS + chosen(usual).length * seedMs };
 }
 
 /** Rejects with the first seed that fails. */

@@ -3,7 +3,7 @@
  * records from the bytes before the damage, so it needs none of the code that recovers them.
  */
 import { join } from 'node:path';
-import { expect, vi } from 'vitest';
+import { expect } from 'vitest';
 import { KafkaError } from '../../protocol/errors.ts';
 import { batches, records } from '../../protocol/records/batch.ts';
 import type { CompressionType } from '../../protocol/records/compression.ts';
@@ -14,6 +14,7 @@ import type { LocalClient } from '../../src/client/local/local-client.ts';
 import { Transactions } from '../../src/client/transactions/transactions.ts';
 import * as api from './apis.ts';
 import { type Disk, diskAt, machineWith, startOn } from './disks.ts';
+import { eventually } from './eventually.ts';
 
 export const PLACE = '/data';
 const CODECS: readonly CompressionType[] = ['none', 'gzip', 'snappy', 'lz4', 'zstd'];
@@ -67,7 +68,7 @@ export async function usedDisks(): Promise<{ readonly stopped: Disk; readonly ki
     { name: 'cleanup.policy', value: 'compact', configOperation: ConfigOperation.SET },
   ]);
   const checkpoint = () => String(fs.startup.readFile(`${PLACE}/cleaner-offset-checkpoint`) ?? '');
-  await vi.waitFor(() => expect(checkpoint()).toContain('customers'), { timeout: 20_000 });
+  await eventually(() => expect(checkpoint()).toContain('customers'));
   const killed = diskAt(fs, PLACE);
   await broker.stop();
   return { killed, stopped: diskAt(fs, PLACE) };

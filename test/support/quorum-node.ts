@@ -18,7 +18,7 @@ import { KRaftNode, type KRaftNodeOptions } from '../../src/raft/kraft-node.ts';
 import type { Voters } from '../../src/raft/logged-batch.ts';
 import { openRaftLog } from '../../src/raft/open-raft-log.ts';
 import { quorumStateFile } from '../../src/raft/quorum-state.ts';
-import { defaultRaftConfig } from '../../src/raft/raft-config.ts';
+import { defaultRaftConfig, type RaftConfig } from '../../src/raft/raft-config.ts';
 import { SnapshotFiles } from '../../src/raft/snapshot-store.ts';
 import { ANONYMOUS } from '../../src/security/principal.ts';
 
@@ -37,6 +37,8 @@ export interface QuorumNodeOptions {
   readonly host: string;
   readonly port: number;
   readonly ports: ProcessPorts;
+  /** Default: a tenth of Kafka's timeouts. */
+  readonly config?: RaftConfig;
   readonly listener: KRaftNodeOptions['listener'];
   readonly onFailure: (failure: Error) => void;
 }
@@ -103,7 +105,7 @@ export class QuorumNode {
     this.raft = await KRaftNode.open({
       local: { id, directoryId: directoryId(id) },
       clusterId: CLUSTER_ID,
-      config,
+      config: this.#options.config ?? config,
       log: await openRaftLog({ directory, fs, clock, random, logger }),
       snapshots: this.snapshots,
       store: quorumStateFile(fs, directory),
@@ -119,6 +121,10 @@ export class QuorumNode {
     });
     this.#isRunning = true;
     this.raft.start();
+  }
+
+  get isRunning(): boolean {
+    return this.#isRunning;
   }
 
   get isLeader(): boolean {

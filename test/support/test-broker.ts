@@ -2,14 +2,15 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
-import { Broker } from '../../src/broker/broker.ts';
+import { Broker, type BrokerOptions } from '../../src/broker/broker.ts';
 import { BufferPool } from '../../src/collections/buffer-pool.ts';
 import { loadBrokerConfig } from '../../src/config/load-broker-config.ts';
+import type { Clock } from '../../src/platform/clock.ts';
 import { silentLogger } from '../../src/platform/logging/logger.ts';
-import type { Tracing } from '../../src/platform/tracing.ts';
 import { linesLogger } from './lines-logger.ts';
 import { RawClient } from './raw-client.ts';
 import { type Finish, shared } from './shared.ts';
+import { NEVER_MS } from './timeouts.ts';
 
 export interface TestBroker {
   readonly broker: Broker;
@@ -22,8 +23,13 @@ export interface TestBroker {
   restart(settings?: Record<string, string>): Promise<TestBroker>;
 }
 
-/** A topic of 50 partitions would take longer than most tests that need a group. */
-const USUAL = { listeners: 'PLAINTEXT://127.0.0.1:0', 'offsets.topic.num.partitions': '5' };
+const USUAL = {
+  listeners: 'PLAINTEXT://127.0.0.1:0',
+  // A topic of 50 partitions would take longer than most tests that need a group.
+  'offsets.topic.num.partitions': '5',
+  // A transaction waits for the markers of the previous one. By default it gets CONCURRENT_TRANSACTIONS after 100 ms.
+  'add.partitions.to.txn.retry.backoff.max.ms': String(NEVER_MS),
+};
 
 /** Settings for a broker whose controller has a listener of its own. */
 export const WITH_CONTROLLER = {
@@ -39,7 +45,7 @@ export async function startTestBroker(
   settings: Record<string, string> = {},
   directory?: string,
   lines?: string[],
-  tracing?: Tracing,
+  ports: Pick<BrokerOptions, 'clock' | 'tracing'> = {},
   finish: Finish = onTestFinished,
 ): Promise<TestBroker> {
   const dir = directory ?? (await mkdtemp(join(tmpdir(), 'samsa-test-')));
@@ -52,7 +58,7 @@ export async function startTestBroker(
     config,
     logger: lines === undefined ? silentLogger : linesLogger(lines),
     buffers,
-    tracing,
+    ...ports,
   });
   const clients: RawClient[] = [];
   const stop = async (): Promise<void> => {
@@ -80,6 +86,11 @@ export async function startTestBroker(
       return startTestBroker(changed, dir);
     },
   };
+}
+
+/** `startTestBroker` with another clock, such as a `StoppedClock`, on which no timeout expires by itself. */
+export function startTestBrokerOn(clock: Clock, settings?: Record<string, string>): Promise<TestBroker> {
+  return startTestBroker(settings, undefined, undefined, { clock });
 }
 
 /** `startTestBroker` for tests that share brokers (`shared`), and so do not stop them. */

@@ -1,12 +1,11 @@
 /** What the command line and HTTP say about a tiered topic, on a broker whose store first refuses it. */
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { cli } from '../cli/client/support.ts';
 import { startHttp } from '../http/support.ts';
+import { eventually } from '../support/eventually.ts';
 import { fakeS3, listen } from './fake-s3.ts';
 
-const PATIENTLY = { timeout: 50_000, interval: 20 };
-
-test('the commands and HTTP show what is where, and why uploads fail', { timeout: 120_000 }, async () => {
+test('the commands and HTTP show what is where, and why uploads fail', async () => {
   const s3 = fakeS3();
   let hasBucket = false;
   const server = await listen((request, response) =>
@@ -24,8 +23,7 @@ test('the commands and HTTP show what is where, and why uploads fail', { timeout
   });
   const samsa = async (...args: string[]) => (await cli(port, args)).stdout;
   // A busy broker's report can be late.
-  const prints = (args: string[], text: RegExp) =>
-    vi.waitFor(async () => expect(await samsa(...args)).toMatch(text), PATIENTLY);
+  const prints = (args: string[], text: RegExp) => eventually(async () => expect(await samsa(...args)).toMatch(text));
   const tiers = async () => (await call('GET', '/topics/orders')).body.tiers;
   await call('POST', '/topics', { name: 'plain', configs: { 'remote.storage.enable': 'false' } });
   await call('POST', '/topics', {
@@ -35,14 +33,14 @@ test('the commands and HTTP show what is where, and why uploads fail', { timeout
   // Each is a batch of 670 bytes, and so a segment.
   for (let at = 0; at < 3; at++) await call('POST', '/produce', { topic: 'orders', value: 'x'.repeat(600) });
 
-  await vi.waitFor(async () => {
+  await eventually(async () => {
     expect(await tiers()).toEqual({
       localBytes: 3 * 670,
       remoteBytes: 0,
       failure: expect.stringContaining('NoSuchBucket. Create the bucket'),
       partitions: [{ partition: 0, localStart: 0, remoteEnd: null }],
     });
-  }, PATIENTLY);
+  });
   for (const command of ['doctor', 'cluster']) {
     await prints([command], /remote storage has failed on broker 1 .* of 1 partition wait.*Create the bucket/s);
   }
@@ -53,9 +51,9 @@ test('the commands and HTTP show what is where, and why uploads fail', { timeout
 
   hasBucket = true;
   const partitions = [{ partition: 0, localStart: 2, remoteEnd: 2 }];
-  await vi.waitFor(async () => {
+  await eventually(async () => {
     expect(await tiers()).toEqual({ localBytes: 670, remoteBytes: 2 * 670, failure: null, partitions });
-  }, PATIENTLY);
+  });
   await prints(
     ['topic', 'describe', 'orders'],
     /670 bytes on the leaders' disks, 1340 bytes in remote storage\n.*END +LOCAL-START +REMOTE-END\n.* 0 +3 +2 +2\n/,

@@ -4,9 +4,9 @@ import { followingMinIsr } from '../../../src/client/admin/topic-changes.ts';
 import { matchesPattern } from '../../../src/client/admin/topic-patterns.ts';
 import { startCluster } from '../../../src/index.ts';
 import { systemRandom } from '../../../src/platform/random.ts';
+import { POLL_TIMEOUT_MS } from '../../support/timeouts.ts';
 import { type CliOptions, cli } from './support.ts';
 
-const PATIENCE_MS = 30_000;
 const timeout = 90_000;
 const long = { timeout, tags: ['long'] };
 
@@ -20,7 +20,7 @@ async function started(brokers: number, configs = {}) {
     expect(result, line).toMatchObject({ code: 0 });
     return JSON.parse(result.stdout);
   };
-  const until = (check: () => Promise<unknown>) => cluster.waitFor(check, PATIENCE_MS);
+  const until = (check: () => Promise<unknown>) => cluster.waitFor(check, POLL_TIMEOUT_MS);
   const topic = async (name: string) => (await json(`topic describe ${name}`))[0];
   const becomes = (name: string, wanted: object) => until(async () => expect(await topic(name)).toMatchObject(wanted));
   const fails = async (line: string, code: number, text: string, options?: CliOptions) =>
@@ -193,7 +193,7 @@ test('features, votes and throttles change, but not in a dry run', { timeout }, 
   await votes([true, true, true]);
   expect((await samsa('cluster controllers remove 3')).stdout).toContain('a quorum of two');
   await votes([true, true, false]);
-  const added = await cluster.waitFor(() => json('cluster controllers add 3'), PATIENCE_MS);
+  const added = await cluster.waitFor(() => json('cluster controllers add 3'), POLL_TIMEOUT_MS);
   expect(added).toEqual({ node: 3, from: [1, 2], to: [1, 2, 3], changed: true });
   await votes([true, true, true]);
 

@@ -6,9 +6,9 @@ import { Cluster } from '../../../src/client/cluster.ts';
 import { startCluster } from '../../../src/index.ts';
 import { SystemClock } from '../../../src/platform/clock.ts';
 import { systemRandom } from '../../../src/platform/random.ts';
+import { POLL_TIMEOUT_MS } from '../../support/timeouts.ts';
 import { type CliOptions, cli } from './support.ts';
 
-const PATIENCE_MS = 30_000;
 const timeout = 90_000;
 
 /** Four brokers, of which the first three are voters. All replicas of `orders` begin on `replicas`. */
@@ -24,7 +24,7 @@ async function lopsided(replicas: number[], configs = {}) {
   const samsa = (line: string, options?: CliOptions) => cli(Number(address.split(':')[1]), line.split(' '), options);
   const partitions = async () => (await client.topic('orders')).partitions;
   const moving = async () => (await listReassignments(client)).length;
-  const until = (check: () => Promise<void>) => cluster.waitFor(check, PATIENCE_MS);
+  const until = (check: () => Promise<void>) => cluster.waitFor(check, POLL_TIMEOUT_MS);
   await samsa(`topic create orders -p 8 -r ${replicas.length}`);
   const indexes = [0, 1, 2, 3, 4, 5, 6, 7];
   await reassign(
@@ -131,7 +131,7 @@ test('remove empties a broker, continues later, and refuses what cannot work', {
     const described = JSON.parse((await samsa('cluster --json')).stdout);
     expect(described.nodes).toMatchObject([{ node: 1 }, { node: 2 }, { node: 3 }]);
     return described;
-  }, PATIENCE_MS);
+  }, POLL_TIMEOUT_MS);
   expect(nodes.reduce((sum: number, { replicas }: { replicas: number }) => sum + replicas, 0)).toBe(16 + 12);
   expect(await values()).toEqual(indexes.map(String));
   expect(await samsa('cluster remove 4')).toMatchObject({ code: 0, stdout: '✓ the cluster has no node 4\n' });

@@ -3,6 +3,7 @@ import { logDirFindings } from '../../../src/client/health/log-dir-health.ts';
 import { partitionFindings } from '../../../src/client/health/partition-health.ts';
 import { type QuorumReplica, quorumFindings } from '../../../src/client/health/quorum-health.ts';
 import { startCluster } from '../../../src/index.ts';
+import { POLL_TIMEOUT_MS } from '../../support/timeouts.ts';
 import { cli } from './support.ts';
 
 const cluster = await startCluster({ topics: { orders: 3 } });
@@ -25,7 +26,7 @@ test('the nodes with their roles and shares, before and after one of them dies',
       })),
     );
     expect(before.findings.map(({ status }: { status: string }) => status)).toEqual(['ok', 'ok']);
-  });
+  }, POLL_TIMEOUT_MS);
 
   await cluster.kill(other!);
   await cluster.leaderOf('orders', 0);
@@ -36,7 +37,7 @@ test('the nodes with their roles and shares, before and after one of them dies',
     expect(stdout).toContain(
       `! broker ${other!.nodeId} is down, and has 3 replicas: orders-0, orders-1, orders-2\n  → Start it.`,
     );
-  });
+  }, POLL_TIMEOUT_MS);
 });
 
 /** As in a Metadata response. */

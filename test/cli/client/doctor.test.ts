@@ -201,7 +201,7 @@ describe('samsa doctor', () => {
     onTestFinished(() => broker.stop());
     const { port } = broker.boundListeners[0]!;
     expect(await cli(port, ['doctor'])).toMatchObject({ code: 0 });
-    await expect.poll(() => fs.exists('/data/.samsa-reserve'), { timeout: 10_000 }).toBe(true);
+    await expect.poll(() => fs.exists('/data/.samsa-reserve')).toBe(true);
     // Other programs fill the disk. The reserve is a twentieth of it.
     await fs.writeFile('/other', Buffer.alloc((await fs.space('/')).usableBytes - MIB));
     const found = await problem(port);

@@ -181,7 +181,7 @@ it('large groups are assigned in the background, and a full one takes nobody els
     await beat('b');
     return (await assignments()).map((text) => text.split(' ').length - 1);
   };
-  await expect.poll(counts, { interval: 1, timeout: 20_000 }).toEqual([300, 300]);
+  await expect.poll(counts, { interval: 1 }).toEqual([300, 300]);
 });
 
 it('an empty share group does not expire', async () => {

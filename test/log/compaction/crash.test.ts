@@ -35,7 +35,7 @@ describe('a compaction that is cut short leaves the old segments or the new ones
   it.each([
     ['by kill -9', false, 1],
     ['by a power cut', true, 2],
-  ])('%s, at any step', { timeout: 60_000, tags: 'both' }, async (_, tracksDurability, crashSeeds) => {
+  ])('%s, at any step', { tags: 'both' }, async (_, tracksDurability, crashSeeds) => {
     const whole = await flushedLog(false, 1);
     const before: Rows = await readAll(whole.log);
     const logEndOffset = whole.log.logEndOffset;

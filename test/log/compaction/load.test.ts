@@ -104,7 +104,7 @@ describe('compaction under load loses no key’s last acknowledged value', () =>
   it.each([
     ['to kill -9', false, Number.MAX_SAFE_INTEGER],
     ['to a power cut with flush.messages=1', true, 1],
-  ])('%s', { timeout: 60_000, tags: 'both' }, async (_, tracksDurability, flushMessages) => {
+  ])('%s', { tags: 'both' }, async (_, tracksDurability, flushMessages) => {
     let compacted = 0;
     for (const seed of SEEDS) {
       const random = seededRandom(seed);

@@ -31,7 +31,6 @@ async function readCommitted(log: Log): Promise<[number, string][]> {
 }
 
 it('has the same result as a naive implementation, after every pass and every restart', {
-  timeout: 60_000,
   tags: 'both',
 }, async () => {
   for (const seed of seeds(2, 20)) {

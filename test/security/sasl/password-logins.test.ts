@@ -1,4 +1,6 @@
-import { expect, test } from 'vitest';
+import crypto from 'node:crypto';
+import { syncBuiltinESMExports } from 'node:module';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { saltPassword, scramMechanism, serverKeysOf } from '../../../protocol/sasl/scram.ts';
 import { emptyImage } from '../../../src/metadata/image/image.ts';
 import { scramKey } from '../../../src/metadata/image/scram-credentials.ts';
@@ -6,8 +8,6 @@ import { SystemClock } from '../../../src/platform/clock.ts';
 import { seededRandom } from '../../../src/platform/random.ts';
 import { PasswordLogins } from '../../../src/security/sasl/password-logins.ts';
 import { MetadataCredentials } from '../../../src/security/sasl/scram-credentials.ts';
-
-const GUESSES = 30;
 
 /** The only user is carol, with the password `right`. */
 function withCarol(): PasswordLogins {
@@ -33,17 +33,22 @@ test('a verified password is recognized without salting it again, and no other p
   expect(logins.known(btoa('carol:wrong'))).toBeUndefined();
 });
 
-test('a wrong password takes the same time for unknown users, also with many simultaneous logins', async () => {
+test('a wrong password costs the same work for unknown users, also with simultaneous logins', async () => {
   const logins = withCarol();
-  /** By turns, so that what else the machine does disturbs both. */
-  const fastestMs = { nobody: Number.POSITIVE_INFINITY, carol: Number.POSITIVE_INFINITY };
-  for (let guess = 0; guess < GUESSES; guess++) {
-    for (const name of ['nobody', 'carol'] as const) {
-      const beganMs = performance.now();
-      await expect(logins.verify(btoa(`${name}:guess ${guess}`))).rejects.toThrow('wrong name or password');
-      fastestMs[name] = Math.min(fastestMs[name], performance.now() - beganMs);
-    }
+  const pbkdf2 = vi.spyOn(crypto, 'pbkdf2');
+  syncBuiltinESMExports();
+  onTestFinished(() => {
+    pbkdf2.mockRestore();
+    syncBuiltinESMExports();
+  });
+  const workOf = async (name: string, passwords: string[]) => {
+    const guesses = passwords.map((password) => logins.verify(btoa(`${name}:${password}`)));
+    await Promise.all(guesses.map((guess) => expect(guess).rejects.toThrow('wrong name or password')));
+    return pbkdf2.mock.calls.splice(0).map(([, , rounds, , hash]) => `${rounds} rounds of ${hash}`);
+  };
+  for (const name of ['carol', 'nobody']) {
+    // Simultaneous equal guesses share their work.
+    expect(await workOf(name, ['a', 'b', 'b']), name).toEqual(['4096 rounds of sha256', '4096 rounds of sha256']);
   }
   expect(await logins.verify(btoa('carol:right'))).toBeDefined();
-  expect(fastestMs.nobody / fastestMs.carol).toBeGreaterThan(0.5);
 });

@@ -160,11 +160,10 @@ describe('SCRAM server', () => {
   });
 
   test('the time for a message grows no faster than its length', () => {
-    const long = 500_000;
+    // Quadratic time would be hours.
+    const long = 5_000_000;
     for (const evil of ['=2C', 'a', 'a=b,', 'n=', ',r=']) {
-      const startedMs = performance.now();
       expect(() => say(server(), `n,,n=${evil.repeat(long / evil.length)}`)).toThrow(SaslFailure);
-      expect(performance.now() - startedMs).toBeLessThan(500);
     }
   });
 });

@@ -19,7 +19,7 @@ import {
 } from './growing-cluster.ts';
 import { runBalancing } from './run-balancing.ts';
 
-const long = { tags: 'long', timeout: 120_000 };
+const long = { tags: 'long' };
 const OFF = { 'samsa.auto.balance': 'false' };
 const SLOW = { 'samsa.auto.balance.bytes.per.second': '1' };
 const assignment = (world: GrowingCluster): string[] => world.partitions.map(({ replicas }) => replicas.join());

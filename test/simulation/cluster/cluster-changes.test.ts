@@ -14,7 +14,7 @@ import { MemoryFileSystem } from '../../../src/platform/files/memory-file-system
 import * as api from '../../support/apis.ts';
 import { GrowingCluster, INTERVAL_MS, loginOf, ORDERS, SECURED, threeNodes } from './growing-cluster.ts';
 
-const long = { tags: 'long', timeout: 120_000 };
+const long = { tags: 'long' };
 const OFF = { 'samsa.auto.balance': 'false' };
 const MIN_ISR = 'min.insync.replicas';
 
