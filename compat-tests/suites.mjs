@@ -258,7 +258,7 @@ export const suites = {
   schemas: {
     does: "Confluent's clients for Java, Python and Node use the schema registry, and so does Flink; Avro's verdicts are Confluent's",
     programs: ['schemas/schemas.mjs'],
-    short: 'ONLY=java,python,node',
+    short: 'ONLY=java,python,values,node VALUES=500',
   },
   flink: {
     does: "Flink's exactly-once sink, while its job and the broker are killed",

@@ -1,6 +1,7 @@
 /**
- * Confluent's clients against the schema registry on its own port. ONLY=java,python,node,flink selects parts. PAIRS is the number of
- * Avro schemas whose verdicts are compared with those of Confluent's code.
+ * Confluent's clients against the schema registry on its own port. ONLY=java,python,values,node,flink selects parts. PAIRS is the
+ * number of Avro schemas whose verdicts are compared with those of Confluent's code. VALUES is the number of random values per format,
+ * which follow from SEED.
  */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
@@ -15,7 +16,7 @@ import { step, until } from '../support/scenarios.mjs';
 import { confluentClassPath, flinkAvroClassPath, folder, npmInstall, pythonWith } from '../support/tools.mjs';
 import { avroPairs } from './avro-pairs.mjs';
 
-const parts = (process.env.ONLY ?? 'java,python,node,flink').split(',');
+const parts = (process.env.ONLY ?? 'java,python,values,node,flink').split(',');
 const pairCount = Number(process.env.PAIRS ?? 400);
 const run = (command, args) => promisify(execFile)(command, args, { maxBuffer: 1 << 28, timeout: 300_000 });
 const java = (classPath, ...args) => run('java', [...quickJvm, '-cp', classPath, ...args]);
@@ -58,6 +59,11 @@ async function verdicts() {
   const compatible = changed.filter((line) => line.startsWith('true')).length;
   console.log(`# ${pairCount} pairs; of ${changed.length} with differences, ${compatible} are compatible`);
   assert.ok(compatible > changed.length / 5 && compatible < (changed.length * 4) / 5, 'both verdicts are frequent');
+}
+
+async function values() {
+  const args = [folder('schemas', 'values.py'), broker.url, process.env.VALUES ?? '10000', process.env.SEED ?? '1'];
+  console.log((await run(pythonWith('schemas'), args)).stdout.trim());
 }
 
 async function node() {
@@ -106,6 +112,7 @@ const steps = [
     "Confluent's serializers for Python",
     () => run(pythonWith('schemas'), [folder('schemas', 'serializers.py'), broker.address, url, broker.url]),
   ],
+  ['values', 'random values are shown and encoded exactly as the Python libraries have them', values],
   ['node', '@kafkajs/confluent-schema-registry', node],
   ['flink', 'a Flink job reads Avro with a newer schema, and writes it', flink],
 ];

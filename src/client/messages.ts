@@ -55,7 +55,7 @@ export function toRecord(message: Message, nowMs: number): NewRecord {
     key: toBytes('key', key),
     value: toBytes('value', value),
     headers: headerEntries(headers ?? []).map(([name, each]) => ({
-      key: name,
+      key: wellFormed('header name', name),
       value: toBytes(`header ${name}`, each),
     })),
   };
@@ -63,13 +63,21 @@ export function toRecord(message: Message, nowMs: number): NewRecord {
 
 function toBytes(what: string, bytes: MessageBytes | null | undefined): Buffer | null {
   if (bytes === null || bytes === undefined) return null;
-  if (typeof bytes === 'string') return Buffer.from(bytes);
+  if (typeof bytes === 'string') return Buffer.from(wellFormed(what, bytes));
   if (!ArrayBuffer.isView(bytes)) {
     throw new TypeError(
       `a message's ${what} is text or bytes, not ${kindOf(bytes)}; convert it with String or JSON.stringify`,
     );
   }
   return Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+}
+
+/** `Buffer.from` would replace half of a surrogate pair by U+FFFD. */
+function wellFormed(what: string, text: string): string {
+  if (String(text).isWellFormed()) return text;
+  throw new TypeError(
+    `a message's ${what} has half of a surrogate pair, which UTF-8 cannot represent; send bytes instead`,
+  );
 }
 
 function kindOf(value: unknown): string {

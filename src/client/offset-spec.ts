@@ -1,5 +1,7 @@
 /** Places in partitions, as users write them. */
+
 import type { Cluster } from './cluster.ts';
+import { parseDate } from './iso-time.ts';
 import { EARLIEST, type Isolation, LATEST, listOffsets, partitionName, type TopicPartition } from './offsets.ts';
 
 export type OffsetSpec =
@@ -38,7 +40,7 @@ export function parseOffsetSpec(text: string, nowMs: number): OffsetSpec | undef
 export function parseTime(text: string, nowMs: number): number | undefined {
   const ago = /^(\d{1,9})([smhd])$/.exec(text);
   if (ago !== null) return Math.max(0, nowMs - Number(ago[1]) * UNIT_MS[ago[2] as keyof typeof UNIT_MS]);
-  const timestamp = /^\d{4}-\d\d-\d\d/.test(text) ? Date.parse(text) : Number.NaN;
+  const timestamp = parseDate(text.slice(0, 10)) === undefined ? Number.NaN : Date.parse(text);
   return Number.isNaN(timestamp) ? undefined : Math.max(0, timestamp);
 }
 

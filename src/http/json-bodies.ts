@@ -2,8 +2,10 @@
  * Parses JSON bodies. `curl -d` sends JSON with the type of forms (`application/x-www-form-urlencoded`), which is
  * accepted as well. Web pages of other origins can send that type without a preflight request; `Origins` refuses them.
  */
-import type { FastifyInstance, FastifyRequest } from 'fastify';
+import { isUtf8 } from 'node:buffer';
+import type { FastifyBodyParser, FastifyInstance, FastifyRequest } from 'fastify';
 import { KafkaError } from '../../protocol/errors.ts';
+import { keepJsonValues } from './json-values.ts';
 import { type Problem, problem } from './problem.ts';
 
 /** Fastify's error codes for unreadable bodies. */
@@ -13,14 +15,47 @@ const WHY_UNREAD: Readonly<Record<string, string>> = {
 };
 
 export function acceptJsonOfCurl(app: FastifyInstance): void {
-  const parse = app.getDefaultJsonParser('error', 'error');
   // Fastify's own parsers accept text as a body, and refuse an empty body that a client declares as JSON.
   app.removeContentTypeParser(['application/json', 'text/plain']);
-  app.addContentTypeParser<string>(
-    ['application/json', 'application/x-www-form-urlencoded'],
-    { parseAs: 'string' },
-    (request, text, done) => (text === '' ? done(null) : parse(request, text, done)),
-  );
+  const types = ['application/json', 'application/x-www-form-urlencoded'];
+  app.addContentTypeParser(types, { parseAs: 'buffer' }, jsonParser(app, keepJsonValues));
+}
+
+/**
+ * Refuses invalid UTF-8, which Fastify's parser replaces by U+FFFD. An empty body is undefined.
+ * @param keep makes the JSON of keys and values keep its text
+ */
+export function jsonParser(
+  app: FastifyInstance,
+  keep: (parsed: unknown, json: string) => unknown,
+): FastifyBodyParser<Buffer> {
+  const parse = app.getDefaultJsonParser('ignore', 'ignore');
+  const refusal = (why: string) => Object.assign(new KafkaError('INVALID_REQUEST', why), { statusCode: 400 });
+  return (request, bytes, done) => {
+    if (bytes.length === 0) return done(null);
+    if (!isUtf8(bytes)) return done(refusal('the body is not UTF-8'));
+    const text = bytes.toString();
+    return parse(request, text, (failure, parsed) => {
+      if (failure !== null) return done(failure);
+      const body = keep(parsed, text);
+      const isPoisoned = /proto|\\u00/.test(text) && hasPrototype(body);
+      return isPoisoned
+        ? done(refusal('the body has a property __proto__ or constructor.prototype'))
+        : done(null, body);
+    });
+  };
+}
+
+/** Fastify's check for prototype poisoning would also refuse these properties within a value, where they are only text. */
+function hasPrototype(body: unknown): boolean {
+  const open = [body];
+  for (const node of open) {
+    if (typeof node !== 'object' || node === null) continue;
+    if (Object.hasOwn(node, '__proto__')) return true;
+    if (Object.hasOwn(node, 'constructor') && Object.hasOwn(node.constructor ?? {}, 'prototype')) return true;
+    for (const child of Object.values(node)) if (typeof child === 'object') open.push(child);
+  }
+  return false;
 }
 
 /**

@@ -6,6 +6,7 @@ import { isUtf8 } from 'node:buffer';
 import { KafkaError } from '../../protocol/errors.ts';
 import type { RecordHeader } from '../../protocol/records/record.ts';
 import { type HeadersOf, headerEntries, headersByKey } from '../client/messages.ts';
+import { isDeeperThan, type JsonPath, JsonText, keepText } from './json-text.ts';
 import type { FromSchema } from './open-api/from-schema.ts';
 import type { bytes as bytesSchema, valueFormat } from './open-api/schemas.ts';
 
@@ -23,8 +24,17 @@ const BASE64 = /^[A-Za-z0-9+/]*(={0,2})$/;
  * depends on its version how deep it writes.
  */
 const MAX_DEPTH = 1000;
-/** Half of a UTF-16 pair, which UTF-8 cannot represent. */
-const LONE_SURROGATE = /\p{Surrogate}/u;
+
+/** Makes each `{"json": …}` of a parsed request, frame or line keep its text. `toBytes` needs that to store it unchanged. */
+export function keepJsonValues(parsed: unknown, json: string): unknown {
+  return keepText(parsed, json, isJsonValue);
+}
+
+/** A header may be named `json` too. */
+function isJsonValue(path: JsonPath): boolean {
+  if (path.at(-1) !== 'json') return false;
+  return path.at(-2) === 'key' || path.at(-2) === 'value' || path.slice(0, -2).includes('headers');
+}
 
 /** Throws INVALID_REQUEST for text that UTF-8 cannot represent, and for invalid base64. */
 export function toBytes(value: JsonValue | undefined, what: string): Buffer | null {
@@ -49,58 +59,42 @@ export function fromBase64(text: string): Buffer | null {
 export function jsonText(value: unknown, what: string): string {
   let text: string | undefined;
   try {
-    text = JSON.stringify(value);
+    text = value instanceof JsonText ? value.text : JSON.stringify(value);
   } catch (cause) {
     // Node's stack was too small for it.
     if (!(cause instanceof RangeError)) throw cause;
   }
-  if (text === undefined || isNestedTooDeep(text)) {
+  if (text === undefined || isDeeperThan(text, MAX_DEPTH)) {
     throw new KafkaError('INVALID_REQUEST', `${what} is nested more than ${MAX_DEPTH} levels deep`);
   }
   return text;
 }
 
 function textBytes(text: string, what: string): Buffer {
-  if (LONE_SURROGATE.test(text)) {
+  if (!text.isWellFormed()) {
     throw new KafkaError('INVALID_REQUEST', `${what} holds half of a surrogate pair, which is no text`);
   }
   return Buffer.from(text);
 }
 
+/** Write the result with `stringify`. */
 export function fromBytes(bytes: Buffer | null, format: ValueFormat): JsonValue {
   if (bytes === null) return null;
   if (format === 'base64' || !isUtf8(bytes)) return { base64: bytes.toString('base64') };
   const text = bytes.toString();
   if (format === 'text') return text;
+  const json = shownJson(text);
+  return json instanceof JsonText ? { json } : text;
+}
+
+/** Undefined if the text is not JSON. JSON that is nested too deeply for the parsers of clients stays a string. */
+export function shownJson(text: string): JsonText | string | undefined {
   try {
-    const json: unknown = JSON.parse(text);
-    return isNestedTooDeep(text) ? text : { json };
+    JSON.parse(text);
   } catch {
-    return text;
+    return undefined;
   }
-}
-
-/** Whether JSON is nested too deeply to be returned as a value. Its text is returned instead. */
-export function isNestedTooDeep(json: string): boolean {
-  if (json.length < 2 * MAX_DEPTH) return false;
-  let depth = 0;
-  for (let at = 0; at < json.length; at++) {
-    const char = json.charCodeAt(at);
-    if (char === Char.QUOTE) at = endOfString(json, at + 1);
-    else if (char === Char.BRACKET || char === Char.BRACE) {
-      if (++depth > MAX_DEPTH) return true;
-    } else if (char === Char.END_BRACKET || char === Char.END_BRACE) depth--;
-  }
-  return false;
-}
-
-const Char = { QUOTE: 0x22, BACKSLASH: 0x5c, BRACKET: 0x5b, END_BRACKET: 0x5d, BRACE: 0x7b, END_BRACE: 0x7d } as const;
-
-/** The position of the closing quote. */
-function endOfString(json: string, from: number): number {
-  let at = from;
-  while (json.charCodeAt(at) !== Char.QUOTE) at += json.charCodeAt(at) === Char.BACKSLASH ? 2 : 1;
-  return at;
+  return isDeeperThan(text, MAX_DEPTH) ? text : new JsonText(text);
 }
 
 export function toHeaders(headers: JsonHeaders | undefined, what: string): RecordHeader[] {

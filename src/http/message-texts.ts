@@ -58,10 +58,7 @@ export const messageText = conversion(
     readonly before?: object;
     readonly message: DecodedMessage;
     readonly format: ValueFormat;
-  }) => {
-    const json = toJsonMessage(message, format);
-    return JSON.stringify(before === undefined ? json : { ...before, ...json });
-  },
+  }) => toJsonMessage(message, format, before),
 );
 
 function withBytes<Input extends WithMessage>(input: Input, change: (bytes: Buffer) => Buffer): Input {

@@ -2,6 +2,7 @@
 import type { ProduceOutcome } from '../client/delivery.ts';
 import type { ConsumedMessage, Message } from '../client/messages.ts';
 import type { DecodedMessage } from '../schemas/wire.ts';
+import { stringify } from './json-text.ts';
 import { fromBytes, fromHeaders, toBytes, toHeaders, type ValueFormat } from './json-values.ts';
 import type { FromSchema } from './open-api/from-schema.ts';
 import type { record } from './open-api/schemas.ts';
@@ -30,10 +31,14 @@ export function toMessages(records: readonly JsonRecord[]): Message[] {
   return records.map((record, at) => toMessage(record, `records[${at}].`));
 }
 
-/** @param format how keys, values and headers are shown */
-export function toJsonMessage(message: DecodedMessage, format: ValueFormat) {
+/**
+ * @param format how keys, values and headers are shown
+ * @param before properties to write first
+ */
+export function toJsonMessage(message: DecodedMessage, format: ValueFormat, before?: object): string {
   const { topic, partition, offset, timestamp, key, value, headers, keySchema, valueSchema } = message;
-  return {
+  const json = {
+    ...before,
     topic,
     partition,
     offset,
@@ -44,6 +49,8 @@ export function toJsonMessage(message: DecodedMessage, format: ValueFormat) {
     keySchema,
     valueSchema,
   };
+  // Only this format has `JsonText`, and the built-in function is faster.
+  return format === 'json' ? stringify(json) : JSON.stringify(json);
 }
 
 /** The size of a message's key, value and headers, with what the object of each header takes. */

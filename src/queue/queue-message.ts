@@ -1,3 +1,4 @@
+import { isUtf8 } from 'node:buffer';
 import { type ConsumedMessage, toConsumed } from '../client/consumed-message.ts';
 import type { Delivery } from '../client/share/lock.ts';
 import { Reject } from './reject.ts';
@@ -22,6 +23,7 @@ export function toQueueMessage<T>({ message, deliveryCount }: Delivery, signal: 
   const text = (): string => value?.toString() ?? '';
   const json = (): T => {
     try {
+      if (value !== null && !isUtf8(value)) throw new SyntaxError('invalid UTF-8');
       return JSON.parse(text());
     } catch (cause) {
       throw new Reject(`the value at offset ${offset} of ${topic}-${partition} is not JSON`, { cause });

@@ -73,7 +73,7 @@ export class Queue<T = unknown> implements AsyncDisposable {
   async add(value: T, options: AddOptions = {}): Promise<ProducedMessage> {
     refuseUnknown('add', options, ['topic', 'key', 'headers']);
     const { topic, ...message } = options;
-    const json: string | undefined = JSON.stringify(value);
+    const json: string | undefined = JSON.stringify(value, refuseLoss);
     if (json === undefined) throw new TypeError(`add needs a value that JSON can represent, not ${typeof value}`);
     return this.send({ ...message, value: json }, { topic });
   }
@@ -129,4 +129,14 @@ export class Queue<T = unknown> implements AsyncDisposable {
   #closedError(): Error {
     return new Error(`queue ${this.name} is closed`);
   }
+}
+
+/** A replacer that throws where `JSON.stringify` would write null or `{}` in place of data. */
+function refuseLoss(this: Readonly<Record<string, unknown>>, key: string, value: unknown): unknown {
+  // `value` is the result of `toJSON`, which is null for an invalid date.
+  const isInvalidDate = value === null && this[key] instanceof Date;
+  const isCollection = value instanceof Map || value instanceof Set;
+  if (!isInvalidDate && !isCollection && (typeof value !== 'number' || Number.isFinite(value))) return value;
+  const what = isCollection ? `a ${value.constructor.name}` : String(this[key]);
+  throw new TypeError(`add needs a value that JSON can represent, not ${what}${key === '' ? '' : ` in ${key}`}`);
 }

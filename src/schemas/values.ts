@@ -1,9 +1,10 @@
 /** Converts between JSON and the keys and values of Confluent's serializers: a zero byte, the schema's id, and the data. */
 import { KafkaError } from '../../protocol/errors.ts';
 import type { Cluster } from '../client/cluster.ts';
-import type { ConsumedMessage, Message } from '../client/messages.ts';
+import { type ConsumedMessage, headerEntries, type Message } from '../client/messages.ts';
 import type { Slices } from '../platform/scheduler.ts';
 import { invalidValue, messageOf, RegistryError } from './errors.ts';
+import { exactText } from './formats/scalars.ts';
 import { LATEST, versionOf, versionsWithId } from './queries.ts';
 import type { SchemaRegistry } from './registry.ts';
 import { withoutAlias } from './settings.ts';
@@ -105,9 +106,12 @@ export class SchemaValues {
         if ((message[part] ?? null) === null) continue;
         try {
           if (json.length > maxValueBytes) throw invalidValue(`it has more than ${maxValueBytes} bytes`);
-          const text = json.toString();
-          const data = parsed.encode(JSON.parse(text), choice.message, text);
-          all[at] = { ...message, [part]: Buffer.concat([head, data]) };
+          const data = parsed.encode(exactText(json), choice.message);
+          // A message that was decoded may have the header. Readers would prefer it, and take the ID before the data for data.
+          const headers = headerEntries(message.headers ?? []).flatMap(([key, value]) =>
+            key === `__${part}_schema_id` ? [] : { key, value },
+          );
+          all[at] = { ...message, headers, [part]: Buffer.concat([head, data]) };
         } catch (cause) {
           const what =
             cause instanceof SyntaxError

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { stringify } from '../../src/http/json-text.ts';
 import { fromBytes } from '../../src/http/json-values.ts';
 import { EventReader } from './event-reader.ts';
 import { sharedHttp, type TestHttp } from './support.ts';
@@ -66,7 +67,7 @@ describe('a value as JSON', () => {
   const nested = (depth: number) => `${'['.repeat(depth)}"[[\\"[["${']'.repeat(depth)}`;
 
   test('is a value up to 1,000 levels, its text beyond', () => {
-    expect(fromBytes(Buffer.from(nested(1000)), 'json')).toEqual({ json: JSON.parse(nested(1000)) });
+    expect(stringify(fromBytes(Buffer.from(nested(1000)), 'json'))).toBe(`{"json":${nested(1000)}}`);
     expect(fromBytes(Buffer.from(nested(1001)), 'json')).toBe(nested(1001));
   });
 
@@ -75,7 +76,7 @@ describe('a value as JSON', () => {
     ['brackets beside each other', `[${'[],'.repeat(3000)}{}]`],
     ['keys', `{${Array.from({ length: 3000 }, (_, i) => `"[{${i}\\"":{}`).join()}}`],
   ])('is not nested deep for its %s', (_what, text) => {
-    expect(fromBytes(Buffer.from(text), 'json')).toEqual({ json: JSON.parse(text) });
+    expect(stringify(fromBytes(Buffer.from(text), 'json'))).toBe(`{"json":${text}}`);
   });
 });
 

@@ -146,14 +146,14 @@ describe('Avro values', () => {
     [{ type: 'long', logicalType: 'timestamp-micros' }, '1969-12-31T23:59:59.999999Z', '01'],
     ['bytes', 'AQI=', '0102'],
   ])('%j: %j is %s', (schema, value, hex) => {
-    expect(avro(schema).encode(value).toString('hex')).toBe(hex);
+    expect(avro(schema).encode(JSON.stringify(value)).toString('hex')).toBe(hex);
     expect(JSON.parse(avro(schema).decode(Buffer.from(hex, 'hex'), 1000))).toEqual(value);
   });
 
   test('defaults keep all their digits, and fill what is missing', () => {
     const text = '{"type":"record","name":"R","fields":[{"name":"a","type":"long","default":9223372036854775807}]}';
     const schema = parser(parseAvro, String)(text);
-    expect([schema.text, schema.encode({}).toString('hex')]).toEqual([text, 'feffffffffffffffff01']);
+    expect([schema.text, schema.encode('{}').toString('hex')]).toEqual([text, 'feffffffffffffffff01']);
   });
 
   test.each([
@@ -162,7 +162,7 @@ describe('Avro values', () => {
     [{ item: [] }, 'item is not a field of R'],
   ])('%j does not fit', (value, message) => {
     const schema = avro(record({ items: ['null', { type: 'array', items: record({ n: 'int' }, 'Item') }] }));
-    expect(() => schema.encode(value)).toThrow(message);
+    expect(() => schema.encode(JSON.stringify(value))).toThrow(message);
   });
 });
 
@@ -190,7 +190,7 @@ describe('Protobuf', () => {
     ['Order', { lines: { k: { kind: 'USED' } } }, '020212070a016b12021001'],
     ['Order.Line', { counts: ['1', '2'] }, '0402000a020102'],
   ])('%s: %j is %s', (message, value, hex) => {
-    expect(proto(text).encode(value, message).toString('hex')).toBe(hex);
+    expect(proto(text).encode(JSON.stringify(value), message).toString('hex')).toBe(hex);
     expect(JSON.parse(proto(text).decode(Buffer.from(hex, 'hex'), 1000))).toEqual(value);
   });
 
@@ -201,7 +201,7 @@ describe('Protobuf', () => {
   ])('so are those of %s', (file) => {
     const parse = parser(parseProtobuf, String);
     expect(parse(parse(file).serialized?.()).identity).toBe(parse(file).identity);
-    expect(parse(file).encode({})).toEqual(Buffer.alloc(1));
+    expect(parse(file).encode('{}')).toEqual(Buffer.alloc(1));
   });
 
   test('an error names its line', () => {
@@ -225,8 +225,8 @@ test.each([
   ],
   [object({ a: { pattern: '^x' }, b: { pattern: '^y' } }), { a: 'x', b: 'y' }, { b: 'x' }, 'b must match pattern'],
 ])('the JSON Schema %j accepts %j and refuses %j', (schema, good, bad, message) => {
-  expect(JSON.parse(json(schema).encode(good).toString())).toEqual(good);
-  expect(() => json(schema).encode(bad)).toThrow(message);
+  expect(JSON.parse(json(schema).encode(JSON.stringify(good)).toString())).toEqual(good);
+  expect(() => json(schema).encode(JSON.stringify(bad))).toThrow(message);
 });
 
 describe('hostile input', () => {
@@ -259,8 +259,8 @@ describe('hostile input', () => {
   });
 
   test('values cannot make a validator or a decoder work without end', () => {
-    expect(() => json(doubling('allOf')).encode(1)).toThrow(/too complex/);
-    expect(() => json({ pattern: '^(a+)+$' }).encode(`${'a'.repeat(100)}!`)).toThrow(/must match/);
+    expect(() => json(doubling('allOf')).encode('1')).toThrow(/too complex/);
+    expect(() => json({ pattern: '^(a+)+$' }).encode(`"${'a'.repeat(100)}!"`)).toThrow(/must match/);
     const billionNulls = Buffer.from('80a8d6b90700', 'hex');
     expect(() => avro({ type: 'array', items: 'null' }).decode(billionNulls, 1e6)).toThrow(/too complex/);
   });

@@ -22,13 +22,17 @@ test.each(['text/plain', 'text/plain;json', 'application/x-www-form-urlencoded']
   },
 );
 
-test('a Protobuf value cannot make millions of empty lists', async () => {
+test('the unset fields of a Protobuf message are not expanded', async () => {
   const lists = times(900, (at) => `repeated M f${at} = ${at + 2};`).join('');
   await register('a', proto(`message M { map<int32, M> all = 1; ${lists} }`));
   const value = (hex: string) => ({ value: Buffer.from(`000000000100${hex}`, 'hex') });
   // Empty messages in a list, and entries of the map without a value.
   await broker.produce('t', [value('1200'.repeat(1000)), value('0a00'.repeat(1000)), value('1200')]);
-  expect((await decoded()).map((each: object) => 'valueSchema' in each)).toEqual([false, false, true]);
+  expect((await decoded()).map((each: { value: string }) => JSON.parse(each.value))).toEqual([
+    { f0: times(1000, () => ({})) },
+    { all: { 0: {} } },
+    { f0: [{}] },
+  ]);
 });
 
 test('aliases cannot multiply a long namespace', async () => {
@@ -38,7 +42,7 @@ test('aliases cannot multiply a long namespace', async () => {
 });
 
 test.each([
-  ['JSON Schema', jsonSchema({ type: 'object' }), '{"id":9007199254740993,"text":"a \\" 9007199254740993"}'],
+  ['JSON Schema', jsonSchema({ type: 'object' }), '{"id": 9007199254740993,\n"text": "a \\" 9007199254740993"}'],
   [
     'Protobuf',
     proto('message M { int64 id = 1; string text = 2; }'),

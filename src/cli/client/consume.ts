@@ -176,8 +176,7 @@ function printer(session: Session, flags: ConsumeFlags): Print {
 function plainPrinter({ output }: Session, flags: ConsumeFlags): Print {
   if (output.isJson) {
     const values = flags.values ?? 'text';
-    return (messages) =>
-      output.raw(messages.map((message) => `${JSON.stringify(toJsonMessage(message, values))}\n`).join(''));
+    return (messages) => output.raw(messages.map((message) => `${toJsonMessage(message, values)}\n`).join(''));
   }
   const format = messageFormat(flags.format ?? DEFAULT_FORMAT);
   return (messages) => output.raw(Buffer.concat(messages.map(format)));

@@ -1,10 +1,12 @@
 /** `samsa produce`: sends lines or JSON from standard input. */
+import { isUtf8 } from 'node:buffer';
 import { addAbortSignal, Readable } from 'node:stream';
 import { Ajv } from 'ajv';
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { CompressionType } from '../../../protocol/records/compression.ts';
 import type { Message } from '../../client/messages.ts';
 import { Producer } from '../../client/producer.ts';
+import { keepJsonValues } from '../../http/json-values.ts';
 import { type JsonRecord, toMessage } from '../../http/messages.ts';
 import { bytes as bytesSchema, headers as headersSchema } from '../../http/open-api/schemas.ts';
 import { unescaped } from './message-format.ts';
@@ -93,20 +95,34 @@ function jsonMessage(flags: ProduceFlags): (line: Buffer, number: number) => Mes
   };
 }
 
+/** Those that `samsa consume --json` prints. */
+const PROPERTIES = ['key', 'value', 'headers', 'timestamp', 'topic', 'partition', 'offset', 'keySchema', 'valueSchema'];
 const ajv = new Ajv({ strict: false });
 const isMessage = ajv.compile<JsonRecord>({
   type: 'object',
-  properties: { key: bytesSchema, value: bytesSchema, headers: headersSchema, timestamp: { type: 'integer' } },
+  properties: {
+    key: bytesSchema,
+    value: bytesSchema,
+    headers: headersSchema,
+    timestamp: { type: 'integer', minimum: -1, maximum: Number.MAX_SAFE_INTEGER },
+  },
 });
 
 function parseJson(line: Buffer, where: string): JsonRecord {
+  if (!isUtf8(line)) throw new UsageError(`${where} is not UTF-8; write bytes as {"base64": …}`);
   let value: unknown;
   try {
-    value = JSON.parse(line.toString());
+    const text = line.toString();
+    value = keepJsonValues(JSON.parse(text), text);
   } catch (cause) {
     throw new UsageError(`${where} is not JSON: ${cause instanceof Error ? cause.message : cause}`, { cause });
   }
-  if (isMessage(value)) return value;
+  if (isMessage(value)) {
+    // A misspelled `value` would write a tombstone.
+    const unknown = Object.keys(value).find((name) => !PROPERTIES.includes(name));
+    if (unknown === undefined) return value;
+    throw new UsageError(`${where} has the unknown property ${unknown}; a message has ${PROPERTIES.join(', ')}`);
+  }
   const why = ajv.errorsText(isMessage.errors, { dataVar: 'the message' });
   throw new UsageError(`${where}: ${why}; write {"key": …, "value": …}, each as text or as {"json": …}`);
 }

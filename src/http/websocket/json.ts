@@ -1,6 +1,6 @@
 /** The JSON sub-protocol, which is the default: one object in each frame. */
 import { KafkaError, toKafkaError } from '../../../protocol/errors.ts';
-import type { ValueFormat } from '../json-values.ts';
+import { keepJsonValues, type ValueFormat } from '../json-values.ts';
 import { converted, messageText } from '../message-texts.ts';
 import { type JsonRecord, toJsonOutcome, toMessage } from '../messages.ts';
 import { formatOffsets, parseOffsets } from '../offset-vector.ts';
@@ -84,7 +84,8 @@ export function frameReader<T>(schema: object): (data: Buffer, isBinary: boolean
     if (isBinary) throw new KafkaError('INVALID_REQUEST', 'a frame is JSON text, not binary');
     let frame: unknown;
     try {
-      frame = JSON.parse(data.toString());
+      const text = data.toString();
+      frame = keepJsonValues(JSON.parse(text), text);
     } catch (cause) {
       throw new KafkaError('INVALID_REQUEST', 'a frame is not JSON', { cause });
     }

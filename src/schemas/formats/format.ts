@@ -27,11 +27,11 @@ export interface ParsedSchema {
   /** Converts the bytes after the schema's id to JSON text. Throws if they do not fit, or if the text would be too long. */
   decode(bytes: Buffer, maxLength: number): string;
   /**
-   * The reverse of `decode`. Throws `RegistryError` with the place where the value does not fit.
+   * The reverse of `decode`. Never rounds or drops anything: throws `RegistryError` with the place where the value does not fit,
+   * and `SyntaxError` if it is not JSON.
    * @param message which message of a Protobuf schema; default: the first
-   * @param text the JSON that `value` was parsed from. It has the digits that large numbers have lost.
    */
-  encode(value: unknown, message?: string, text?: string): Buffer;
+  encode(text: string, message?: string): Buffer;
   /** Protobuf's message in bytes that `decode` accepts. */
   messageIn?(bytes: Buffer): string;
   /**

@@ -1,8 +1,9 @@
 /**
- * The JSON of schemas. `JSON.parse` would round 64-bit defaults, move properties whose names are numbers, and could not pause.
+ * The JSON of schemas and values. `JSON.parse` would round numbers, move properties whose names are numbers, and could not pause.
  */
-import { invalidSchema } from '../errors.ts';
-import type { Budget, Steps } from './format.ts';
+import { runToEnd } from '../../platform/workers/executor.ts';
+import { invalidSchema, invalidValue } from '../errors.ts';
+import { Budget, MAX_STEPS, type Steps } from './format.ts';
 
 export class JsonNumber {
   /** As it was written. */
@@ -25,21 +26,18 @@ const LITERALS = new Map([
   ['null', null],
 ]);
 
-/** In valid JSON: a string, a run of white space, or a number. */
-const PART = /"[^"\\]*(?:\\.[^"\\]*)*"|\s+|-?\d[\d.eE+-]*/g;
-
-/** Valid JSON without its white space. */
-export function compactJson(text: string): string {
-  return text.replace(PART, (part) => part.trim());
+/** A key or value to encode. Throws `SyntaxError` if it is not JSON, and `RegistryError` for a repeated property. */
+export function parseValue(text: string): JsonTree {
+  // Stricter than `parseJson`, and its errors do not speak of a schema.
+  JSON.parse(text);
+  const refuse = (key: string): never => {
+    throw invalidValue(`the property ${key} is repeated`);
+  };
+  return runToEnd(parseJson(text, new Budget(MAX_STEPS, invalidValue), refuse));
 }
 
-/** Parses valid JSON. Integers that a number cannot hold become strings. */
-export function parseKeepingDigits(text: string): unknown {
-  const isLarge = (part: string): boolean => /^-?\d+$/.test(part) && !Number.isSafeInteger(Number(part));
-  return JSON.parse(text.replace(PART, (part) => (isLarge(part) ? `"${part}"` : part)));
-}
-
-export function* parseJson(text: string, budget: Budget): Steps<JsonTree> {
+/** @param onRepeated is called for a property that an object already has, whose last value wins */
+export function* parseJson(text: string, budget: Budget, onRepeated?: (key: string) => void): Steps<JsonTree> {
   let at = 0;
   let start = 0;
   const fail = () =>
@@ -75,6 +73,7 @@ export function* parseJson(text: string, budget: Budget): Steps<JsonTree> {
       else {
         const key = string(token);
         if (next() !== ':') throw fail();
+        if (parts.has(key)) onRepeated?.(key);
         parts.set(key, yield* value(next(), depth + 1));
       }
       token = next();

@@ -1,7 +1,9 @@
 /** The embedded formats of the REST Proxy, for keys and values in JSON. */
 
+import { isUtf8 } from 'node:buffer';
 import type { ConsumedMessage } from '../../../client/messages.ts';
-import { isNestedTooDeep, type JsonValue } from '../../json-values.ts';
+import { keepText, stringify } from '../../json-text.ts';
+import { type JsonValue, shownJson } from '../../json-values.ts';
 import { conversion } from '../../message-texts.ts';
 import { RestError } from '../rest-error.ts';
 import { RestCode } from './rest-error.ts';
@@ -33,6 +35,11 @@ export function contentTypeOf(format: Format): string {
   return `application/vnd.kafka.${format}.v2+json`;
 }
 
+/** Makes the keys and values of a parsed produce request keep their JSON text. */
+export function keepRecordText(parsed: unknown, json: string): unknown {
+  return keepText(parsed, json, ([list, , part]) => list === 'records' && (part === 'key' || part === 'value'));
+}
+
 /** A key or value in the form of Samsa's API. */
 export function toJsonValue(value: unknown, format: Format, what: string): JsonValue {
   if (value === undefined || value === null) return null;
@@ -48,7 +55,7 @@ export const recordText = conversion(
     const { topic, partition, offset } = message;
     const [key, value] = [decode(message.key, format), decode(message.value, format)];
     if (key === undefined || value === undefined) return { notJson: key === undefined ? 'key' : 'value' };
-    return { text: JSON.stringify({ topic, key, value, partition, offset }) };
+    return { text: stringify({ topic, key, value, partition, offset }) };
   },
 );
 
@@ -56,11 +63,5 @@ export const recordText = conversion(
 function decode(bytes: Buffer | null, format: Format): unknown {
   if (bytes === null) return null;
   if (format === 'binary') return bytes.toString('base64');
-  const text = bytes.toString();
-  try {
-    const value: unknown = JSON.parse(text);
-    return isNestedTooDeep(text) ? text : value;
-  } catch {
-    return undefined;
-  }
+  return isUtf8(bytes) ? shownJson(bytes.toString()) : undefined;
 }

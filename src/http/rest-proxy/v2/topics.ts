@@ -32,6 +32,8 @@ const bodyIn = new Schemas().reader(
         items: {
           type: 'object',
           properties: { key: {}, value: {}, partition: { ...partition, type: ['integer', 'null'] } },
+          // A misspelled `value` would write a tombstone.
+          additionalProperties: false,
         },
       },
     },

@@ -1,5 +1,3 @@
-import { StringDecoder } from 'node:string_decoder';
-
 /** An object is too large, or the input is not a JSON object. */
 export class JsonStreamError extends Error {
   override readonly name = 'JsonStreamError';
@@ -11,7 +9,7 @@ export class JsonStreamError extends Error {
  */
 export class JsonStream {
   readonly #maxChars: number;
-  readonly #decoder = new StringDecoder('utf8');
+  readonly #decoder = new TextDecoder('utf-8', { fatal: true });
   /**
    * Pieces of the current object. They are joined only once, so that many small pieces are not slower than a few large
    * ones.
@@ -34,7 +32,7 @@ export class JsonStream {
 
   /** Returns the objects that are complete now, as text. */
   push(bytes: Buffer): string[] {
-    const text = this.#decoder.write(bytes);
+    const text = this.#decode(bytes);
     const found: string[] = [];
     let start = 0;
     for (let at = 0; at < text.length; at++) {
@@ -62,6 +60,14 @@ export class JsonStream {
   /** Throws `JsonStreamError` if the stream ended inside an object. */
   end(): void {
     if (this.#depth !== 0) throw new JsonStreamError('the last record is not whole');
+  }
+
+  #decode(bytes: Buffer): string {
+    try {
+      return this.#decoder.decode(bytes, { stream: true });
+    } catch (cause) {
+      throw new JsonStreamError('the body is not UTF-8', { cause });
+    }
   }
 
   #keep(piece: string): void {

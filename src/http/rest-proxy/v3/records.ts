@@ -2,9 +2,12 @@
 import { Readable } from 'node:stream';
 import type { FastifyInstance } from 'fastify';
 import { KafkaError } from '../../../../protocol/errors.ts';
+import { parseInstant } from '../../../client/iso-time.ts';
 import type { LocalClient } from '../../../client/local/local-client.ts';
 import type { Login } from '../../../security/sasl/mechanism.ts';
 import type { HttpContext } from '../../context.ts';
+import { jsonParser } from '../../json-bodies.ts';
+import { keepText } from '../../json-text.ts';
 import type { JsonValue } from '../../json-values.ts';
 import { toMessage } from '../../messages.ts';
 import type { FromSchema } from '../../open-api/from-schema.ts';
@@ -27,6 +30,8 @@ const BATCH_ERROR = 42_208;
 const data = {
   type: ['object', 'null'],
   properties: { type: { type: 'string', default: 'BINARY' }, data: {} },
+  // Such as `schema_id`: the data would be stored without its schema.
+  additionalProperties: { type: 'null' },
 } as const;
 const recordIn = new Schemas({ useDefaults: true }).reader(
   {
@@ -45,7 +50,10 @@ const recordIn = new Schemas({ useDefaults: true }).reader(
       },
       key: data,
       value: data,
+      id: {},
     },
+    // A misspelled `value` would write a tombstone.
+    additionalProperties: { type: 'null' },
   },
   'the record',
 );
@@ -59,6 +67,7 @@ interface Target {
 }
 
 export async function recordRoutes(app: FastifyInstance, context: HttpContext): Promise<void> {
+  app.addContentTypeParser('application/json', { parseAs: 'buffer' }, jsonParser(app, keepDataText));
   app.post<{ Params: TopicParams; Body: Json | undefined }>(`${RECORDS}::batch`, async (request, reply) => {
     const { client, clusterId } = await Scope.of(context, request);
     const target = { client, clusterId, topic: request.params.topic };
@@ -105,6 +114,11 @@ export async function recordRoutes(app: FastifyInstance, context: HttpContext): 
   });
 }
 
+/** Makes the keys and values of a parsed record or batch keep their JSON text. */
+function keepDataText(body: unknown, json: string): unknown {
+  return keepText(body, json, (path) => path.at(-1) === 'data' && (path.at(-2) === 'key' || path.at(-2) === 'value'));
+}
+
 /** Yields a report for each record, in order. Records that arrive together are produced together. */
 async function* reportsOf(
   target: Target & { readonly login: Login },
@@ -129,7 +143,7 @@ async function* reportsOf(
         target,
         stream.push(chunk).map((text) => {
           try {
-            return parsed(JSON.parse(text));
+            return parsed(keepDataText(JSON.parse(text), text));
           } catch (failure) {
             return failure instanceof SyntaxError
               ? badRequest(`a record is not JSON: ${failure.message}`)
@@ -219,8 +233,10 @@ function toJsonValue(given: Data, what: string): JsonValue {
 
 function timeIn(timestamp: string | number | null | undefined): number | undefined {
   if (timestamp === undefined || timestamp === null) return undefined;
-  const time = typeof timestamp === 'number' ? timestamp : Date.parse(timestamp);
+  const { seconds = Number.NaN, nanos = 0 } = parseInstant(String(timestamp)) ?? {};
+  // Kafka's timestamps have milliseconds. Confluent's REST Proxy drops further digits too.
+  const time = typeof timestamp === 'number' ? timestamp : seconds * 1000 + Math.floor(nanos / 1e6);
   if (!Number.isInteger(time) || Number.isNaN(new Date(time).getTime()))
-    throw badRequest('timestamp must be an ISO 8601 date');
+    throw badRequest('timestamp must be an ISO 8601 date that exists, with a time and a zone: 2024-02-29T12:00:00Z');
   return time;
 }

@@ -1,10 +1,11 @@
 import { invalidSchema } from '../../errors.ts';
 import { Budget, type Incompatibility, type ParsedSchema, type Source, type Steps } from '../format.ts';
-import { parseJson, printJson } from '../json-tree.ts';
+import { parseJson, parseValue, printJson } from '../json-tree.ts';
 import { CanonicalWriter } from './canonical.ts';
 import { avroProblems } from './compatibility.ts';
 import { decodeAvro } from './decode.ts';
 import { encodeAvro } from './encode.ts';
+import { decimalText, scaleOf } from './logical.ts';
 import { type AvroType, type NamedType, TypeReader } from './types.ts';
 
 export function* parseAvro({ text, references, isNew, tolerated }: Source): Steps<ParsedSchema> {
@@ -67,14 +68,14 @@ class AvroSchema implements ParsedSchema {
   }
 
   decode(bytes: Buffer, maxLength: number): string {
+    if (this.#type.kind !== 'bytes') return decodeAvro(this.#type, bytes, maxLength);
     // Confluent's serializers write a schema of bytes alone without their length.
-    if (this.#type.kind === 'bytes') return JSON.stringify(bytes.toString('base64'));
-    return decodeAvro(this.#type, bytes, maxLength);
+    const scale = scaleOf(this.#type);
+    return JSON.stringify(scale === undefined ? bytes.toString('base64') : decimalText(this.#type, bytes, scale));
   }
 
-  encode(value: unknown): Buffer {
-    if (this.#type.kind !== 'bytes') return encodeAvro(this.#type, value);
-    const sized = encodeAvro({ kind: 'bytes', json: new Map() }, value);
-    return sized.subarray(sized.findIndex((byte) => byte < 0x80) + 1);
+  encode(text: string): Buffer {
+    const bytes = encodeAvro(this.#type, parseValue(text));
+    return this.#type.kind === 'bytes' ? bytes.subarray(bytes.findIndex((byte) => byte < 0x80) + 1) : bytes;
   }
 }

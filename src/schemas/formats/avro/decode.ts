@@ -1,11 +1,17 @@
 /**
- * Converts Avro's binary encoding to JSON text. A union is its value alone, bytes are base64, and integers that JSON's numbers
- * cannot hold are strings.
+ * Converts Avro's binary encoding to JSON text from which `encode.ts` restores the value (ADR 0074). A union is its value alone
+ * unless that is ambiguous, bytes are base64, and integers that JSON's numbers cannot hold are strings.
  */
 import { invalidValue } from '../../errors.ts';
 import { Budget } from '../format.ts';
-import { decimalText, MAX_DECIMAL_BYTES, scaleOf, timeText } from './logical.ts';
-import type { AvroType } from './types.ts';
+import { JsonNumber } from '../json-tree.ts';
+import { exactText, floatText } from '../scalars.ts';
+import { fits } from './encode.ts';
+import { decimalText, scaleOf, timeText } from './logical.ts';
+import { type AvroType, branchName } from './types.ts';
+import { branchesOf } from './unions.ts';
+
+const FIRST_KEY = /^\{("[^"\\]*(?:\\.[^"\\]*)*")/;
 
 export function decodeAvro(type: AvroType, bytes: Buffer, maxLength: number): string {
   const decoder = new Decoder(bytes, new Budget(maxLength, invalidValue));
@@ -35,35 +41,37 @@ class Decoder {
       case 'null':
         return 'null';
       case 'boolean':
-        return String(this.#take(1)[0] !== 0);
+        return this.#choose(['false', 'true'], this.#take(1)[0]!);
       case 'int':
       case 'long': {
         const value = this.#long();
+        if (type.kind === 'int' && Number(value) !== (Number(value) | 0)) throw invalidValue('an int is too large');
         const time = type.json.size > 0 ? timeText(type, BigInt(value)) : undefined;
         if (time !== undefined) return this.#text(time);
         return Number.isSafeInteger(Number(value)) ? String(value) : `"${value}"`;
       }
       case 'float':
-        return numberText(shortestFloat(this.#take(4).readFloatLE()));
+        return floatText(this.#take(4).readFloatLE(), 'float');
       case 'double':
-        return numberText(this.#take(8).readDoubleLE());
+        return floatText(this.#take(8).readDoubleLE(), 'double');
       case 'string':
-        return this.#text(this.#take(Number(this.#long())).toString());
+        return this.#string();
       case 'bytes':
       case 'fixed': {
         const bytes = this.#take(type.kind === 'fixed' ? type.size : Number(this.#long()));
-        const scale = bytes.length > MAX_DECIMAL_BYTES ? undefined : scaleOf(type);
-        return this.#text(scale === undefined ? bytes.toString('base64') : decimalText(bytes, scale));
+        const scale = scaleOf(type);
+        return this.#text(scale === undefined ? bytes.toString('base64') : decimalText(type, bytes, scale));
       }
       case 'enum':
         return this.#text(this.#choose(type.symbols));
       case 'union':
-        return this.value(this.#choose(type.branches), depth);
+        return this.#union(type.branches, depth);
       case 'array':
-        return `[${this.#blocks(() => this.value(type.items, depth + 1))}]`;
+        return `[${this.#blocks(() => this.value(type.items, depth + 1)).join()}]`;
       case 'map': {
-        const key = (): string => this.#text(this.#take(Number(this.#long())).toString());
-        return `{${this.#blocks(() => `${key()}:${this.value(type.items, depth + 1)}`)}}`;
+        // As in Avro's libraries, the last value of a repeated key wins.
+        const entries = new Map(this.#blocks(() => [this.#string(), this.value(type.items, depth + 1)] as const));
+        return `{${Array.from(entries, ([key, value]) => `${key}:${value}`).join()}}`;
       }
       case 'record': {
         const parts: string[] = [];
@@ -74,25 +82,53 @@ class Decoder {
     }
   }
 
+  #union(types: readonly AvroType[], depth: number): string {
+    const type = this.#choose(types);
+    const text = this.value(type, depth);
+    return this.#isAmbiguous(types, type, text) ? `{${this.#text(branchName(type))}:${text}}` : text;
+  }
+
+  /** Whether the encoder might not choose `type` for the text. */
+  #isAmbiguous(types: readonly AvroType[], type: AvroType, text: string): boolean {
+    if (type.kind === 'null' || type.kind === 'boolean' || type.kind === 'array') return false;
+    const { indexes, objects, others } = branchesOf(types);
+    if (type.kind === 'record' || type.kind === 'map') {
+      // An object whose only property has the name of a branch would be taken for that branch.
+      const isSingle = type.kind !== 'record' || type.fields.size === 1;
+      return objects.length > 1 || (isSingle && text !== '{}' && indexes.has(JSON.parse(FIRST_KEY.exec(text)![1]!)));
+    }
+    for (const index of others) {
+      const rival = types[index]!;
+      if (rival === type) break;
+      if (rival.kind === 'null') continue;
+      if (fits(rival, text.startsWith('"') ? JSON.parse(text) : new JsonNumber(text), this.#budget)) return true;
+    }
+    return false;
+  }
+
+  #string(): string {
+    return this.#text(exactText(this.#take(Number(this.#long()))));
+  }
+
   #text(text: string): string {
     this.#budget.spend(text.length);
     return JSON.stringify(text);
   }
 
-  #blocks(item: () => string): string {
-    const parts: string[] = [];
+  #blocks<T>(item: () => T): T[] {
+    const parts: T[] = [];
     for (let count = Number(this.#long()); count !== 0; count = Number(this.#long())) {
       // A negative count is followed by the block's size.
       if (count < 0) this.#long();
       this.#budget.spend(Math.abs(count));
       for (let left = Math.abs(count); left > 0; left--) parts.push(item());
     }
-    return parts.join();
+    return parts;
   }
 
-  #choose<T>(choices: readonly T[]): T {
-    const choice = choices[Number(this.#long())];
-    if (choice === undefined) throw invalidValue('a union or enum has no such index');
+  #choose<T>(choices: readonly T[], index = Number(this.#long())): T {
+    const choice = choices[index];
+    if (choice === undefined) throw invalidValue('a boolean, union or enum has no such index');
     return choice;
   }
 
@@ -113,21 +149,9 @@ class Decoder {
       if (byte >= 0x80) continue;
       if (index < 7) return low % 2 === 0 ? low / 2 : -(low + 1) / 2;
       const all = high | BigInt(low);
+      if (all >> 64n !== 0n) throw invalidValue('a long is too large');
       return (all >> 1n) ^ -(all & 1n);
     }
     throw invalidValue('a number has no end');
   }
-}
-
-function numberText(value: number): string {
-  return Number.isFinite(value) ? String(value) : `"${value}"`;
-}
-
-/** 0.1 instead of 0.10000000149011612. */
-function shortestFloat(value: number): number {
-  for (let digits = 6; digits < 10; digits++) {
-    const short = Number(value.toPrecision(digits));
-    if (Math.fround(short) === value) return short;
-  }
-  return value;
 }

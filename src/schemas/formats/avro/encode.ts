@@ -1,38 +1,49 @@
 /**
- * Converts JSON to Avro's binary encoding. It accepts what `decode.ts` writes. A union takes the first type that fits, or the one
- * that is named as in Avro's JSON encoding: `{"long": 5}`.
+ * Converts JSON to Avro's binary encoding, exactly or not at all (ADR 0074). It accepts what `decode.ts` writes. A union's branch
+ * can be named as in Avro's JSON encoding: `{"long": 5}`.
  */
 import { invalidValue } from '../../errors.ts';
-import { isObject } from '../../json-objects.ts';
 import { Budget } from '../format.ts';
 import { JsonNumber, type JsonTree } from '../json-tree.ts';
-import { decimalOf, scaleOf, timeOf } from './logical.ts';
+import { exactFloat, exactInteger, type FloatKind, floatAdvice, isNonFinite, WELL_FORMED } from '../scalars.ts';
+import { decimalOf, scaleOf, timeAdvice, timeOf } from './logical.ts';
 import { type AvroType, branchName, type RecordType } from './types.ts';
+import { branchesOf } from './unions.ts';
 
 const MAX_STEPS = 200_000;
 const BYTES_PER_STEP = 64;
+const MAX_LISTED = 20;
 
 /** Where a value does not fit, and why. Returned, not thrown, since unions try their types in turn. */
 interface Misfit {
   readonly path: string;
-  readonly why: string;
+  /** A function, since most misfits are never reported. */
+  readonly why: () => string;
 }
 
-export function encodeAvro(type: AvroType, value: unknown): Buffer {
-  const encoder = new Encoder();
+export function encodeAvro(type: AvroType, value: JsonTree): Buffer {
+  const encoder = new Encoder(new Budget(MAX_STEPS, invalidValue));
   const misfit = encoder.write(type, value, 0, false);
-  if (misfit !== null) throw invalidValue(`${misfit.path.replace(/^\./, '') || 'the value'} ${misfit.why}`);
+  if (misfit !== null) throw invalidValue(`${misfit.path.replace(/^\./, '') || 'the value'} ${misfit.why()}`);
   return Buffer.concat(encoder.parts);
+}
+
+export function fits(type: AvroType, value: JsonTree, budget: Budget): boolean {
+  return new Encoder(budget).write(type, value, 0, false) === null;
 }
 
 class Encoder {
   readonly parts: Uint8Array[] = [];
-  readonly #budget = new Budget(MAX_STEPS, invalidValue);
+  readonly #budget: Budget;
 
-  /** @param isDefault the value is from the schema, where each character of bytes is one byte */
-  write(type: AvroType, given: unknown, depth: number, isDefault: boolean): Misfit | null {
-    this.#budget.spend(1 + (typeof given === 'string' ? given.length / BYTES_PER_STEP : 0), depth);
-    const value = isDefault ? this.#plain(given) : given;
+  constructor(budget: Budget) {
+    this.#budget = budget;
+  }
+
+  /** @param isDefault the value is from the schema, where each character of bytes is one byte, and floats are rounded */
+  write(type: AvroType, value: JsonTree, depth: number, isDefault: boolean): Misfit | null {
+    const text = value instanceof JsonNumber ? value.text : value;
+    this.#budget.spend(1 + (typeof text === 'string' ? text.length / BYTES_PER_STEP : 0), depth);
     switch (type.kind) {
       case 'null':
         return value === null ? null : mustBe('null');
@@ -42,69 +53,71 @@ class Encoder {
       case 'long':
         return this.#integer(type, value);
       case 'float':
-      case 'double': {
-        const isSpecial = value === 'NaN' || value === 'Infinity' || value === '-Infinity';
-        if (typeof value !== 'number' && typeof value !== 'bigint' && !isSpecial) return mustBe('a number');
-        const bytes = Buffer.alloc(type.kind === 'float' ? 4 : 8);
-        if (type.kind === 'float') bytes.writeFloatLE(Number(value));
-        else bytes.writeDoubleLE(Number(value));
-        return this.#add(bytes);
-      }
+      case 'double':
+        return this.#float(type.kind, value, isDefault);
       case 'string':
-        return typeof value === 'string' ? this.#sized(Buffer.from(value)) : mustBe('a string');
+        return typeof value === 'string' ? this.#string(value) : mustBe('a string');
       case 'bytes':
       case 'fixed':
         return this.#bytes(type, value, isDefault);
       case 'enum': {
         const index = typeof value === 'string' ? type.indexes.get(value) : undefined;
-        return index === undefined ? mustBe(`one of ${type.symbols.slice(0, 20).join(', ')}`) : this.#long(index);
+        return index === undefined
+          ? mustBe(() => `one of ${type.symbols.slice(0, MAX_LISTED).join(', ')}`)
+          : this.#long(index);
       }
       case 'union':
-        return this.#union(type.branches, isDefault ? given : value, depth, isDefault);
+        return this.#union(type.branches, value, depth, isDefault);
       case 'record':
         return this.#record(type, value, depth, isDefault);
-      default: {
-        const isMap = type.kind === 'map';
-        if (!(isMap ? isObject(value) : Array.isArray(value))) return mustBe(isMap ? 'an object' : 'a list');
-        const entries = Object.entries(value ?? {});
-        this.#budget.spend(entries.length);
-        if (entries.length > 0) this.#long(entries.length);
-        for (const [key, each] of entries) {
-          if (isMap) this.#sized(Buffer.from(key));
-          const misfit = this.write(type.items, each, depth + 1, isDefault);
-          if (misfit !== null) return { ...misfit, path: `[${key}]${misfit.path}` };
-        }
-        return this.#long(0);
-      }
+      case 'array':
+        return Array.isArray(value) ? this.#items(type.items, value, depth, isDefault) : mustBe('a list');
+      case 'map':
+        return value instanceof Map ? this.#items(type.items, value, depth, isDefault) : mustBe('an object');
     }
   }
 
-  /** The outermost level of a default as an ordinary value. */
-  #plain(tree: unknown): unknown {
-    if (tree instanceof JsonNumber) return /^-?\d{1,19}$/.test(tree.text) ? BigInt(tree.text) : Number(tree.text);
-    if (!(tree instanceof Map)) return tree;
-    this.#budget.spend(tree.size);
-    return Object.fromEntries<JsonTree>(tree);
+  #items(type: AvroType, items: JsonTree[] | Map<string, JsonTree>, depth: number, isDefault: boolean): Misfit | null {
+    const count = items instanceof Map ? items.size : items.length;
+    if (count > 0) this.#long(count);
+    for (const [key, each] of items.entries()) {
+      const misfit =
+        (typeof key === 'string' ? this.#string(key) : null) ?? this.write(type, each, depth + 1, isDefault);
+      if (misfit !== null) return { ...misfit, path: `[${key}]${misfit.path}` };
+    }
+    return this.#long(0);
   }
 
-  #integer(type: AvroType, value: unknown): Misfit | null {
+  #integer(type: AvroType, value: JsonTree): Misfit | null {
     const bits = type.kind === 'int' ? 32 : 64;
-    let integer = typeof value === 'bigint' ? value : undefined;
-    if (typeof value === 'number' && Number.isSafeInteger(value)) integer = BigInt(value);
+    let integer = value instanceof JsonNumber ? exactInteger(value.text) : undefined;
     // Smaller numbers in quotes are meant as strings, which matters in unions.
-    const isLarge = typeof value === 'string' && /^-?\d{16,19}$/.test(value);
-    if (typeof value === 'string') integer = isLarge ? BigInt(value) : timeOf(type, value);
+    if (typeof value === 'string') integer = /^-?[1-9]\d{15,18}$/.test(value) ? BigInt(value) : timeOf(type, value);
     if (integer !== undefined && BigInt.asIntN(bits, integer) === integer) return this.#long(integer);
-    const logical = type.json.get('logicalType');
-    if (typeof logical === 'string' && /^(date|timestamp-)/.test(logical)) return mustBe(`a ${logical} in ISO 8601`);
-    return mustBe(`an integer of ${bits} bits${bits === 64 ? ', in quotes if it has more than 15 digits' : ''}`);
+    return mustBe(timeAdvice(type) ?? `an integer of ${bits} bits`);
   }
 
-  #bytes(type: AvroType, value: unknown, isDefault: boolean): Misfit | null {
+  #float(kind: FloatKind, value: JsonTree, isDefault: boolean): Misfit | null {
+    const text = value instanceof JsonNumber ? value.text : value;
+    if (typeof text !== 'string' || (typeof value === 'string' && !isNonFinite(value))) return mustBe('a number');
+    const number = isDefault ? Number(text) : exactFloat(text, kind);
+    if (number === undefined) return mustBe(() => floatAdvice(text, kind));
+    const bytes = Buffer.alloc(kind === 'float' ? 4 : 8);
+    if (kind === 'float') bytes.writeFloatLE(number);
+    else bytes.writeDoubleLE(number);
+    return this.#add(bytes);
+  }
+
+  #string(text: string): Misfit | null {
+    return text.isWellFormed() ? this.#sized(Buffer.from(text)) : mustBe(WELL_FORMED);
+  }
+
+  #bytes(type: AvroType, value: JsonTree, isDefault: boolean): Misfit | null {
     const scale = isDefault ? undefined : scaleOf(type);
     let bytes: Buffer | undefined;
     if (scale !== undefined) {
-      if (typeof value === 'string' || typeof value === 'number') bytes = decimalOf(type, String(value), scale);
+      const text = value instanceof JsonNumber ? value.text : value;
+      if (typeof text === 'string') bytes = decimalOf(type, text, scale);
       if (bytes === undefined)
         return mustBe(`a decimal within its precision, with at most ${scale} digits after the point`);
     } else {
@@ -115,39 +128,51 @@ class Encoder {
     return bytes.length === type.size ? this.#add(bytes) : mustBe(`${type.size} bytes long`);
   }
 
-  #union(branches: readonly AvroType[], value: unknown, depth: number, isDefault: boolean): Misfit | null {
+  #union(types: readonly AvroType[], value: JsonTree, depth: number, isDefault: boolean): Misfit | null {
     const start = this.parts.length;
     const misfits: Misfit[] = [];
-    const attempt = (index: number, inner: unknown): boolean => {
+    const attempt = (index: number, inner = value): boolean => {
       this.#long(index);
-      const misfit = this.write(branches[index]!, inner, depth, isDefault);
+      const misfit = this.write(types[index]!, inner, depth, isDefault);
       if (misfit === null) return true;
       this.parts.length = start;
-      if (branches[index]!.kind !== 'null') misfits.push(misfit);
+      if (types[index]!.kind !== 'null') misfits.push(misfit);
       return false;
     };
-    const entries = isObject(value) && !isDefault ? Object.entries(value) : [];
-    this.#budget.spend(entries.length);
-    const named = entries.length === 1 ? branches.findIndex((each) => branchName(each) === entries[0]![0]) : -1;
-    if (named >= 0 && attempt(named, entries[0]![1])) return null;
-    if (branches.some((_branch, index) => attempt(index, value))) return null;
-    return misfits.length === 1 ? misfits[0]! : mustBe(`one of ${branches.slice(0, 20).map(branchName).join(', ')}`);
+    const { indexes, objects, others } = branchesOf(types);
+    if (isDefault) {
+      // Avro's specification: a default has the first type that matches.
+      if (types.some((_type, index) => attempt(index))) return null;
+    } else if (value instanceof Map) {
+      const [name = ''] = value.size === 1 ? value.keys() : [];
+      const named = indexes.get(name);
+      if (named !== undefined && attempt(named, value.get(name))) return null;
+      const fitting = objects.flatMap((index) => (attempt(index) ? { index, parts: this.parts.splice(start) } : []));
+      if (fitting.length > 1) {
+        const [first, second] = fitting.map(({ index }) => branchName(types[index]!));
+        return { path: '', why: () => `fits both ${first} and ${second}; name its type, as in {"${second}": …}` };
+      }
+      if (fitting[0] !== undefined) return this.#add(Buffer.concat(fitting[0].parts));
+      if (named !== undefined) return misfits[0] ?? mustBe('null');
+    } else if (others.some((index) => attempt(index))) return null;
+    if (misfits.length === 1) return misfits[0]!;
+    const names = () => types.slice(0, MAX_LISTED).map(branchName).join(', ');
+    return mustBe(() => `one of ${names()}${value instanceof JsonNumber ? ', without rounding' : ''}`);
   }
 
-  #record({ fields, name }: RecordType, value: unknown, depth: number, isDefault: boolean): Misfit | null {
-    if (!isObject(value)) return mustBe('an object');
-    const keys = Object.keys(value);
-    this.#budget.spend(keys.length);
-    const unknown = isDefault ? undefined : keys.find((key) => !fields.has(key));
-    if (unknown !== undefined) return { path: `.${unknown}`, why: `is not a field of ${name}` };
+  #record({ fields, name }: RecordType, value: JsonTree, depth: number, isDefault: boolean): Misfit | null {
+    if (!(value instanceof Map)) return mustBe('an object');
+    this.#budget.spend(value.size);
+    const unknown = isDefault ? undefined : [...value.keys()].find((key) => !fields.has(key));
+    if (unknown !== undefined) return { path: `.${unknown}`, why: () => `is not a field of ${name}` };
     for (const field of fields.values()) {
-      const isGiven = Object.hasOwn(value, field.name);
-      const each = isGiven ? value[field.name] : (field.json.get('default') ?? null);
-      const misfit = this.write(field.type, each, depth + 1, isDefault || !isGiven);
+      const isGiven = value.has(field.name);
+      const each = isGiven ? value.get(field.name) : field.json.get('default');
+      const misfit = this.write(field.type, each ?? null, depth + 1, isDefault || !isGiven);
       if (misfit === null) continue;
       return isGiven
         ? { ...misfit, path: `.${field.name}${misfit.path}` }
-        : { path: `.${field.name}`, why: 'is missing' };
+        : { path: `.${field.name}`, why: () => 'is missing' };
     }
     return null;
   }
@@ -171,6 +196,6 @@ class Encoder {
   }
 }
 
-function mustBe(what: string): Misfit {
-  return { path: '', why: `must be ${what}` };
+function mustBe(what: string | (() => string)): Misfit {
+  return { path: '', why: () => `must be ${typeof what === 'string' ? what : what()}` };
 }

@@ -1,5 +1,6 @@
 import { Budget, type Incompatibility, type ParsedSchema, type Source, type Steps } from '../format.ts';
-import { compactJson, parseJson, printJson } from '../json-tree.ts';
+import { parseJson, printJson } from '../json-tree.ts';
+import { exactText } from '../scalars.ts';
 import { jsonProblems } from './compatibility.ts';
 import { SchemaGraph, type Subschema } from './graph.ts';
 import { Shapes } from './shapes.ts';
@@ -44,14 +45,14 @@ class JsonSchema implements ParsedSchema {
   }
 
   decode(bytes: Buffer): string {
-    const text = bytes.toString();
+    const text = exactText(bytes);
     JSON.parse(text);
     return text;
   }
 
-  encode(value: unknown, _message?: string, text = JSON.stringify(value)): Buffer {
+  encode(text: string): Buffer {
     this.#validate ??= compileValidator(this.#graph, this.#root);
-    this.#validate(value);
-    return Buffer.from(compactJson(text));
+    this.#validate(JSON.parse(text));
+    return Buffer.from(text);
   }
 }

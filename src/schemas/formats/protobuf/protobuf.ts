@@ -1,11 +1,11 @@
 import protobuf from 'protobufjs';
-import protojson from 'protobufjs/ext/protojson.js';
-import { invalidValue, messageOf } from '../../errors.ts';
-import { isObject } from '../../json-objects.ts';
-import { Budget, type Incompatibility, MAX_STEPS, type ParsedSchema, type Source, type Steps } from '../format.ts';
-import { parseKeepingDigits } from '../json-tree.ts';
+import { invalidValue } from '../../errors.ts';
+import { Budget, type Incompatibility, type ParsedSchema, type Source, type Steps } from '../format.ts';
+import { parseValue } from '../json-tree.ts';
 import { protobufProblems } from './compatibility.ts';
+import { decodeProtobuf } from './decode.ts';
 import { type FileDescriptor, isMapEntry, type MessageDescriptor, scopeOf, scopesIn } from './descriptor.ts';
+import { encodeProtobuf } from './encode.ts';
 import { Linker } from './link.ts';
 import { OptionCodec } from './options.ts';
 import { parseFile } from './parse.ts';
@@ -63,8 +63,6 @@ class ProtobufSchema implements ParsedSchema {
   readonly #missingImports: ReadonlySet<string>;
   readonly #skippedOptions: readonly string[];
   readonly #root: protobuf.Root;
-  /** Counts the fields of the messages of one value. Undefined before the first value. */
-  #fields: Budget | undefined;
 
   constructor(text: string, file: FileDescriptor, linker: Linker, skippedOptions: readonly string[], identity: string) {
     const { declarations, root, missing } = linker;
@@ -126,17 +124,10 @@ class ProtobufSchema implements ParsedSchema {
 
   decode(bytes: Buffer, maxLength: number): string {
     const { name, data } = this.#split(bytes);
-    const type = this.#type(name, maxLength);
-    const json: unknown = protojson.toJson(type, type.decode(data));
-    // Names are repeated in the text, but not in the bytes.
-    const length = new Budget(maxLength, invalidValue);
-    return JSON.stringify(json, (key, value: unknown) => {
-      length.spend(key.length + (typeof value === 'string' ? value.length : 4));
-      return value;
-    });
+    return decodeProtobuf(this.#type(name), data, maxLength);
   }
 
-  encode(value: unknown, given?: string, text = JSON.stringify(value)): Buffer {
+  encode(text: string, given?: string): Buffer {
     const message = given || (this.file.messageType?.[0]?.name ?? '');
     const scope = scopeOf(this.file);
     const local = `.${message}`.startsWith(`${scope}.`) ? message.slice(scope.length) : message;
@@ -149,43 +140,12 @@ class ProtobufSchema implements ParsedSchema {
     });
     const writer = protobuf.Writer.create();
     for (const each of indexes.join() === '0' ? [0] : [indexes.length, ...indexes]) writer.sint32(each);
-    if (!isObject(value)) throw invalidValue('the value must be an object');
-    try {
-      const type = this.#type(`${scope}.${local}`, MAX_STEPS);
-      return Buffer.from(type.encode(protojson.fromJson(type, parseKeepingDigits(text)), writer).finish());
-    } catch (cause) {
-      throw invalidValue(messageOf(cause), cause);
-    }
+    encodeProtobuf(this.#type(`${scope}.${local}`), parseValue(text), writer);
+    return Buffer.from(writer.finish());
   }
 
-  /** The type of the next value, whose messages may have `maxFields` together, set or not. */
-  #type(fullName: string, maxFields: number): protobuf.Type {
+  #type(fullName: string): protobuf.Type {
     this.#root.resolveAll();
-    if (this.#fields === undefined) watchMessages(this.#root, (type) => this.#fields?.spend(type.fieldsArray.length));
-    this.#fields = new Budget(maxFields, invalidValue);
     return this.#root.lookupType(fullName);
   }
-}
-
-/** Tells of each message before it is made. Two bytes are a message, which gets an empty list for each repeated field. */
-function watchMessages(root: protobuf.Root, onMessage: (type: protobuf.Type) => void): void {
-  const all = [...root.nestedArray];
-  for (const each of all) {
-    if (each instanceof protobuf.Namespace || each instanceof protobuf.Type) {
-      for (const inner of each.nestedArray) all.push(inner);
-    }
-    if (each instanceof protobuf.Type) watchType(each, onMessage);
-  }
-}
-
-function watchType(type: protobuf.Type, onMessage: (type: protobuf.Type) => void): void {
-  let initialize: ReturnType<protobuf.Codegen> | undefined;
-  type.ctor = class extends protobuf.Message {
-    constructor(properties?: object) {
-      super();
-      onMessage(type);
-      initialize ??= protobuf.Type.generateConstructor(type)();
-      Reflect.apply(initialize, this, [properties]);
-    }
-  };
 }

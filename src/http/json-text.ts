@@ -1,0 +1,148 @@
+/**
+ * The JSON in keys, values and headers passes through as text. `JSON.parse` and `JSON.stringify` would round numbers, turn 1e999
+ * into null, reorder numeric property names and drop repeated ones (ADR 0074).
+ */
+
+/** Valid JSON on one line, without white space between its tokens. */
+export class JsonText {
+  readonly text: string;
+
+  /** @param json valid JSON */
+  constructor(json: string) {
+    this.text = withoutSpace(json);
+  }
+
+  /** Distinguishes requests in their fingerprints. `stringify` writes the text itself. */
+  toJSON(): { readonly text: string } {
+    return { text: this.text };
+  }
+}
+
+/** Property names and list indexes, from the root of a document. */
+export type JsonPath = readonly (string | number)[];
+
+/** No request has message data at a deeper level. */
+const MAX_PATH_LENGTH = 8;
+const Char = {
+  SPACE: 0x20,
+  QUOTE: 0x22,
+  COMMA: 0x2c,
+  BRACKET: 0x5b,
+  BACKSLASH: 0x5c,
+  END_BRACKET: 0x5d,
+  BRACE: 0x7b,
+  END_BRACE: 0x7d,
+} as const;
+
+/**
+ * Replaces the objects, lists and numbers at the chosen paths by their text. Other values survive parsing.
+ * @param parsed the result of parsing `json`; it is changed and returned
+ */
+export function keepText(parsed: unknown, json: string, isKept: (path: JsonPath) => boolean): unknown {
+  const path: (string | number)[] = [];
+  // With a repeated property, `node` belongs to its last occurrence. That is visited last, so its text wins.
+  const visitChildren = (node: object, start: number): number => {
+    const isList = json.charCodeAt(start) === Char.BRACKET;
+    let at = afterSpace(json, start + 1);
+    for (let index = 0; !isClosing(json.charCodeAt(at)); index++) {
+      let key: string | number = index;
+      if (!isList) {
+        const end = afterString(json, at);
+        key = json.slice(at + 1, end - 1);
+        if (key.includes('\\')) key = String(JSON.parse(json.slice(at, end)));
+        at = afterSpace(json, afterSpace(json, end) + 1);
+      }
+      path.push(key);
+      at = afterSpace(json, visit(node, key, at));
+      path.pop();
+      if (json.charCodeAt(at) === Char.COMMA) at = afterSpace(json, at + 1);
+    }
+    return at + 1;
+  };
+  const visit = (parent: object, key: string | number, start: number): number => {
+    const node: unknown = Object.hasOwn(parent, key) ? Reflect.get(parent, key) : null;
+    const isObject = typeof node === 'object' && node !== null;
+    if ((isObject || typeof node === 'number') && isKept(path)) {
+      const end = afterValue(json, start);
+      Reflect.set(parent, key, new JsonText(json.slice(start, end)));
+      return end;
+    }
+    return isObject && isOpening(json.charCodeAt(start)) && path.length < MAX_PATH_LENGTH
+      ? visitChildren(node, start)
+      : afterValue(json, start);
+  };
+  if (typeof parsed === 'object' && parsed !== null) visitChildren(parsed, json.search(/[[{]/));
+  return parsed;
+}
+
+/** Like `JSON.stringify` for plain data, in which `JsonText` stands for its text. */
+export function stringify(value: unknown): string {
+  if (value instanceof JsonText) return value.text;
+  if (typeof value !== 'object' || value === null) return JSON.stringify(value);
+  if (Array.isArray(value)) return `[${value.map(stringify).join()}]`;
+  const entries = Object.entries(value).filter(([, each]) => each !== undefined);
+  return `{${entries.map(([key, each]) => `${JSON.stringify(key)}:${stringify(each)}`).join()}}`;
+}
+
+/** Whether valid JSON has more levels of objects and lists than the limit. */
+export function isDeeperThan(json: string, limit: number): boolean {
+  if (json.length < 2 * limit) return false;
+  let depth = 0;
+  for (let at = 0; at < json.length; ) {
+    const char = json.charCodeAt(at);
+    at = char === Char.QUOTE ? afterString(json, at) : at + 1;
+    if (isOpening(char) && ++depth > limit) return true;
+    if (isClosing(char)) depth--;
+  }
+  return false;
+}
+
+function withoutSpace(json: string): string {
+  let text = '';
+  let from = 0;
+  for (let at = 0; at < json.length; ) {
+    const char = json.charCodeAt(at);
+    if (char > Char.SPACE) at = char === Char.QUOTE ? afterString(json, at) : at + 1;
+    else {
+      text += json.slice(from, at);
+      at = afterSpace(json, at);
+      from = at;
+    }
+  }
+  return text + json.slice(from);
+}
+
+function afterValue(json: string, start: number): number {
+  let depth = 0;
+  for (let at = start; ; ) {
+    const char = json.charCodeAt(at);
+    if (depth === 0 && (char === Char.COMMA || isClosing(char))) return at;
+    at = char === Char.QUOTE ? afterString(json, at) : at + 1;
+    if (isOpening(char)) depth++;
+    else if (isClosing(char)) depth--;
+  }
+}
+
+/** @param start the position of the opening quote */
+function afterString(json: string, start: number): number {
+  for (let end = json.indexOf('"', start + 1); ; end = json.indexOf('"', end + 1)) {
+    let before = end - 1;
+    while (json.charCodeAt(before) === Char.BACKSLASH) before--;
+    // An odd number of backslashes escapes the quote.
+    if ((end - before) % 2 === 1) return end + 1;
+  }
+}
+
+function afterSpace(json: string, start: number): number {
+  let at = start;
+  while (json.charCodeAt(at) <= Char.SPACE) at++;
+  return at;
+}
+
+function isOpening(char: number): boolean {
+  return char === Char.BRACKET || char === Char.BRACE;
+}
+
+function isClosing(char: number): boolean {
+  return char === Char.END_BRACKET || char === Char.END_BRACE;
+}

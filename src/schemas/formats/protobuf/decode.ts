@@ -1,0 +1,208 @@
+/**
+ * Converts Protobuf's binary encoding to its JSON mapping (https://protobuf.dev/programming-guides/json/). Unknown fields are kept.
+ * Throws for what JSON cannot show without loss (ADR 0074).
+ */
+import protobuf from 'protobufjs';
+import { invalidValue } from '../../errors.ts';
+import { Budget } from '../format.ts';
+import { exactText, floatText } from '../scalars.ts';
+import {
+  allows,
+  fieldOf,
+  fieldsOf,
+  INTEGERS,
+  isInteger,
+  jsonNameOf,
+  MAX_MESSAGE_DEPTH,
+  typeOfUrl,
+  UNKNOWN_FIELDS,
+  type ValueType,
+  valueTypeOf,
+  WireType,
+  wireTypeOf,
+} from './fields.ts';
+import { TEXT_TYPES, wellKnownName } from './well-known.ts';
+
+/** One occurrence of a field in a message. */
+interface WireField {
+  readonly number: number;
+  readonly wireType: number;
+  /** Without tag, length and the end of a group. */
+  readonly value: Buffer;
+  /** With them. */
+  readonly whole: Buffer;
+}
+
+const EMPTY = Buffer.alloc(0);
+/** The encoding of zero, by wire type. */
+const ZEROS = [Buffer.alloc(1), Buffer.alloc(8), EMPTY, EMPTY, EMPTY, Buffer.alloc(4)];
+
+export function decodeProtobuf(type: protobuf.Type, bytes: Buffer, maxLength: number): string {
+  return new Decoder(new Budget(maxLength, invalidValue)).message(type, bytes, 0);
+}
+
+/** Throws if the bytes are not a sequence of fields. */
+export function* wireFields(bytes: Buffer): Generator<WireField> {
+  const reader = protobuf.Reader.create(bytes);
+  while (reader.pos < reader.len) {
+    const start = reader.pos;
+    const tag = reader.tag();
+    const [number, wireType] = [tag >>> 3, tag & 7];
+    const afterTag = reader.pos;
+    if (wireType === WireType.LEN) reader.uint32();
+    const from = reader.pos;
+    reader.pos = afterTag;
+    reader.skipType(wireType, 0, number);
+    // The tag that ends a group is as long as the one that starts it.
+    const to = reader.pos - (wireType === WireType.START_GROUP ? afterTag - start : 0);
+    yield { number, wireType, value: bytes.subarray(from, to), whole: bytes.subarray(start, reader.pos) };
+  }
+}
+
+/** The occurrences of each field that is set. */
+type Occurrences = Map<protobuf.Field, WireField[]>;
+
+class Decoder {
+  /** Counts characters. Names are repeated in the text, but not in the bytes. */
+  readonly #budget: Budget;
+
+  constructor(budget: Budget) {
+    this.#budget = budget;
+  }
+
+  message(type: protobuf.Type, bytes: Buffer, depth: number): string {
+    if (depth > MAX_MESSAGE_DEPTH) throw invalidValue(`it is nested more than ${MAX_MESSAGE_DEPTH} levels deep`);
+    const { known, unknown } = this.#split(type, bytes);
+    if (wellKnownName(type) !== undefined) {
+      if (unknown.length > 0) throw invalidValue(`a ${type.name} has unknown fields`);
+      return this.#wellKnown(type, known, depth);
+    }
+    const missing = fieldsOf(type).required.find((field) => !known.has(field));
+    if (missing !== undefined) throw invalidValue(`the required field ${missing.name} is missing`);
+    const parts: string[] = [];
+    for (const [field, all] of known) parts.push(`${this.#text(jsonNameOf(field))}:${this.#field(field, all, depth)}`);
+    if (unknown.length > 0) parts.push(`"${UNKNOWN_FIELDS}":${this.#text(Buffer.concat(unknown).toString('base64'))}`);
+    return `{${parts.join()}}`;
+  }
+
+  #split(type: protobuf.Type, bytes: Buffer): { readonly known: Occurrences; readonly unknown: Buffer[] } {
+    const known: Occurrences = new Map();
+    const unknown: Buffer[] = [];
+    const oneofs = new Map<protobuf.OneOf, protobuf.Field>();
+    for (const each of wireFields(bytes)) {
+      // A group is scanned again at each level of nesting.
+      this.#budget.spend(4 + (each.wireType === WireType.START_GROUP ? each.value.length : 0));
+      const field = type.fieldsById[each.number];
+      if (field === undefined) {
+        unknown.push(each.whole);
+        continue;
+      }
+      if (field.partOf !== null) {
+        // The last member of a oneof replaces the others.
+        const earlier = oneofs.get(field.partOf);
+        if (earlier !== undefined && earlier !== field) known.delete(earlier);
+        oneofs.set(field.partOf, field);
+      }
+      if (known.get(field)?.push(each) === undefined) known.set(field, [each]);
+    }
+    return { known, unknown };
+  }
+
+  #field(field: protobuf.Field, all: readonly WireField[], depth: number): string {
+    if (field instanceof protobuf.MapField) return this.#map(field, all, depth);
+    const type = valueTypeOf(field);
+    const wireType = field.delimited ? WireType.START_GROUP : wireTypeOf(type);
+    if (!field.repeated) return this.#value(type, merged(type, wireType, all), depth);
+    const items: string[] = [];
+    for (const each of all) {
+      if (each.wireType === WireType.LEN && wireType !== WireType.LEN && !field.delimited) {
+        // Packed. A reader must accept both forms, whatever the schema says.
+        const reader = protobuf.Reader.create(each.value);
+        while (reader.pos < reader.len) items.push(this.#number(type, reader));
+      } else items.push(this.#value(type, merged(type, wireType, [each]), depth));
+    }
+    return `[${items.join()}]`;
+  }
+
+  #map(field: protobuf.MapField, all: readonly WireField[], depth: number): string {
+    const entries = new Map<string, string>();
+    for (const each of all) {
+      const parts = [...wireFields(merged('bytes', WireType.LEN, [each]))];
+      if (parts.some(({ number }) => number > 2)) throw invalidValue(`an entry of ${field.name} has unknown fields`);
+      const [key = '', value = ''] = [field.keyType, valueTypeOf(field)].map((type, index) => {
+        const ofPart = parts.filter(({ number }) => number === index + 1);
+        return this.#value(type, merged(type, wireTypeOf(type), ofPart), depth);
+      });
+      entries.set(key.startsWith('"') ? key : `"${key}"`, value);
+    }
+    return `{${Array.from(entries, ([key, value]) => `${key}:${value}`).join()}}`;
+  }
+
+  #value(type: ValueType, bytes: Buffer, depth: number): string {
+    this.#budget.spend(4);
+    if (type instanceof protobuf.Type) return this.message(type, bytes, depth + 1);
+    if (type === 'string') return this.#text(exactText(bytes));
+    if (type === 'bytes') return this.#text(bytes.toString('base64'));
+    return this.#number(type, protobuf.Reader.create(bytes));
+  }
+
+  #number(type: ValueType, reader: protobuf.Reader): string {
+    this.#budget.spend(4);
+    if (type instanceof protobuf.Enum) {
+      const number = reader.int32();
+      if (!allows(type, number)) throw invalidValue(`${type.name} has no value ${number}`);
+      if (wellKnownName(type) === 'NullValue' && number === 0) return 'null';
+      const name = type.valuesById[number];
+      return name === undefined ? String(number) : this.#text(name);
+    }
+    if (type === 'float' || type === 'double') return floatText(reader[type](), type);
+    if (typeof type !== 'string' || !isInteger(type)) return String(reader.bool());
+    return INTEGERS[type].bits === 64 ? `"${reader[type]()}"` : String(reader[type]());
+  }
+
+  #wellKnown(type: protobuf.Type, known: Occurrences, depth: number): string {
+    const field = (number: number): string => {
+      const declared = fieldOf(type, number);
+      return this.#field(declared, known.get(declared) ?? [], depth);
+    };
+    const textType = TEXT_TYPES.get(type.name);
+    if (textType !== undefined) {
+      const values = type.fieldsArray.slice(0, 2).map(({ id }): unknown => JSON.parse(field(id)));
+      const text = textType.print(values[0], values[1]);
+      // Not every value has a text: nanos can be out of range, and a path can have capitals.
+      const plain = (each: unknown) => (Array.isArray(each) ? each : Number(each));
+      if (JSON.stringify(textType.parse(text)?.map(plain)) === JSON.stringify(values.map(plain)))
+        return this.#text(text);
+      throw invalidValue(`a ${type.name} is invalid`);
+    }
+    if (wellKnownName(type) === 'Any') {
+      if (known.size === 0) return '{}';
+      const url = field(1);
+      const inner = typeOfUrl(type, JSON.parse(url));
+      const text = this.message(inner, merged('bytes', WireType.LEN, known.get(fieldOf(type, 2)) ?? []), depth + 1);
+      if (wellKnownName(inner) !== undefined) return `{"@type":${url},"value":${text}}`;
+      return `{"@type":${url}${text === '{}' ? '' : ','}${text.slice(1)}`;
+    }
+    if (wellKnownName(type) !== 'Value') return field(1);
+    const [kind] = known.keys();
+    const text = kind && field(kind.id);
+    // "NaN" would be read back as a string, and an undeclared NullValue as a number.
+    if (text === undefined || (kind?.id === 1 && text !== 'null') || (kind?.id === 2 && text.startsWith('"'))) {
+      throw invalidValue('a Value is not JSON');
+    }
+    return text;
+  }
+
+  #text(text: string): string {
+    this.#budget.spend(text.length);
+    return JSON.stringify(text);
+  }
+}
+
+/** Protobuf's rule for a singular field: messages are merged, the last scalar wins, and a missing value is zero. */
+function merged(type: ValueType, wireType: number, all: readonly WireField[]): Buffer {
+  const wrong = all.find((each) => each.wireType !== wireType);
+  if (wrong !== undefined) throw invalidValue(`field ${wrong.number} has the wire type ${wrong.wireType}`);
+  if (type instanceof protobuf.Type && all.length > 1) return Buffer.concat(all.map(({ value }) => value));
+  return all.at(-1)?.value ?? ZEROS[wireType]!;
+}

@@ -1,0 +1,91 @@
+/** What the encoder and the decoder of values know about a message's fields. */
+import protobuf from 'protobufjs';
+import { invalidValue } from '../../errors.ts';
+
+/** The property for the fields that the schema does not declare: their tags and values in base64. */
+export const UNKNOWN_FIELDS = '@unknown';
+/** As in Protobuf's own libraries. */
+export const MAX_MESSAGE_DEPTH = 100;
+
+export const WireType = { VARINT: 0, I64: 1, LEN: 2, START_GROUP: 3, END_GROUP: 4, I32: 5 } as const;
+
+/** The integer types. Each is also the name of a method of protobufjs's reader and writer. */
+export const INTEGERS = {
+  int32: { bits: 32, isSigned: true },
+  sint32: { bits: 32, isSigned: true },
+  sfixed32: { bits: 32, isSigned: true },
+  uint32: { bits: 32, isSigned: false },
+  fixed32: { bits: 32, isSigned: false },
+  int64: { bits: 64, isSigned: true },
+  sint64: { bits: 64, isSigned: true },
+  sfixed64: { bits: 64, isSigned: true },
+  uint64: { bits: 64, isSigned: false },
+  fixed64: { bits: 64, isSigned: false },
+} as const;
+
+export function isInteger(type: string): type is keyof typeof INTEGERS {
+  return Object.hasOwn(INTEGERS, type);
+}
+
+/** A message, an enum, or the name of a scalar type. */
+export type ValueType = protobuf.Type | protobuf.Enum | string;
+
+export function valueTypeOf(field: protobuf.FieldBase): ValueType {
+  return field.resolvedType ?? field.type;
+}
+
+export function wireTypeOf(type: ValueType): number {
+  if (type instanceof protobuf.Enum) return WireType.VARINT;
+  return typeof type === 'string' ? Reflect.get(protobuf.types.basic, type) : WireType.LEN;
+}
+
+/** Whether the number is declared, or the enum is open to others, as in proto3. */
+export function allows(type: protobuf.Enum, number: number): boolean {
+  return type.valuesById[number] !== undefined || Reflect.get(type, '_features').enum_type !== 'CLOSED';
+}
+
+export function jsonNameOf(field: protobuf.Field): string {
+  return field.declaringField === null ? field.jsonName : `[${field.declaringField.fullName.slice(1)}]`;
+}
+
+interface Fields {
+  /** By JSON name, and by the name in the schema. */
+  readonly byName: ReadonlyMap<string, protobuf.Field>;
+  readonly required: readonly protobuf.Field[];
+}
+
+const cache = new WeakMap<protobuf.Type, Fields>();
+
+/** Throws if two fields have the same name in JSON, which proto2 allows. */
+export function fieldsOf(type: protobuf.Type): Fields {
+  let fields = cache.get(type);
+  if (fields === undefined) {
+    const all = type.fieldsArray;
+    const byJsonName = new Map(all.map((field) => [jsonNameOf(field), field]));
+    if (byJsonName.size < all.length || byJsonName.has(UNKNOWN_FIELDS)) {
+      throw invalidValue(`the JSON names of the fields of ${type.name} are not distinct`);
+    }
+    const byName = new Map([...all.map((field) => [field.name, field] as const), ...byJsonName]);
+    fields = { byName, required: all.filter((field) => field.required) };
+    cache.set(type, fields);
+  }
+  return fields;
+}
+
+/** A field of a well-known type. A schema may declare its own type of that name. */
+export function fieldOf(type: protobuf.Type, number: number): protobuf.Field {
+  const field = type.fieldsById[number];
+  if (field === undefined) throw invalidValue(`${type.fullName.slice(1)} has no field ${number}`);
+  return field;
+}
+
+/** The message that the type URL of an `Any` names. */
+export function typeOfUrl(any: protobuf.Type, url: string): protobuf.Type {
+  const fullName = `.${url.slice(url.lastIndexOf('/') + 1)}`;
+  let found: protobuf.ReflectionObject | null = any.root;
+  for (const name of fullName.split('.').slice(1)) {
+    found = found instanceof protobuf.Namespace || found instanceof protobuf.Type ? found.get(name) : null;
+  }
+  if (!(found instanceof protobuf.Type)) throw invalidValue(`the schema has no message for the @type ${url}`);
+  return found;
+}

@@ -1,0 +1,94 @@
+/** Exact conversions of JSON numbers and strings, for Avro and Protobuf values (ADR 0074). */
+import { isUtf8 } from 'node:buffer';
+import { invalidValue } from '../errors.ts';
+
+export type FloatKind = 'float' | 'double';
+
+/** `unscaled × 10^exponent`, where `unscaled` has no trailing zeros. */
+interface Decimal {
+  readonly unscaled: bigint;
+  readonly exponent: number;
+}
+
+/** The limits bound the cost of the arithmetic. Any double that is written without an exponent is within them. */
+const NUMBER = /^([+-]?\d{1,400})(?:\.(\d{1,1100}))?(?:[eE]([+-]?\d{1,3}))?$/;
+const NON_FINITE = new Set(['NaN', 'Infinity', '-Infinity']);
+const MAX_FLOAT = 3.4028234663852886e38;
+/** The most that `toPrecision` gives. */
+const MAX_DIGITS = 100;
+
+function parseDecimal(text: string): Decimal | undefined {
+  const [, whole, fraction = '', exponent = '0'] = NUMBER.exec(text) ?? [];
+  if (whole === undefined) return undefined;
+  const digits = whole + fraction;
+  let end = digits.length;
+  while (digits[end - 1] === '0') end--;
+  if (!/[1-9]/.test(digits)) return { unscaled: 0n, exponent: 0 };
+  return { unscaled: BigInt(digits.slice(0, end)), exponent: Number(exponent) + whole.length - end };
+}
+
+/** The number times `10^scale`. Undefined if that is not an integer. */
+export function exactInteger(text: string, scale = 0): bigint | undefined {
+  if (scale === 0 && /^-?\d{1,20}$/.test(text)) return BigInt(text);
+  const decimal = parseDecimal(text);
+  if (decimal === undefined || decimal.exponent + scale < 0) return undefined;
+  return decimal.unscaled * 10n ** BigInt(decimal.exponent + scale);
+}
+
+/**
+ * The nearest float or double, if it rounds to the significant digits of the text. So a float can be 0.1 or 0.10000000149011612,
+ * but not 16777217, 1e300 or 1e-300.
+ */
+export function exactFloat(text: string, kind: FloatKind): number | undefined {
+  if (NON_FINITE.has(text)) return Number(text);
+  const value = kind === 'float' ? Math.fround(Number(text)) : Number(text);
+  if (String(value) === text) return value;
+  const given = parseDecimal(text);
+  if (given === undefined || !Number.isFinite(value)) return undefined;
+  if (value === 0) return given.unscaled === 0n ? value : undefined;
+  // Beside a power of two, the shortest digits that identify a double are not always the nearest ones.
+  const shortest = parseDecimal(String(value))!;
+  if (shortest.unscaled === given.unscaled && shortest.exponent === given.exponent) return value;
+  const stored = parseDecimal(value.toPrecision(MAX_DIGITS))!;
+  if (stored.exponent < given.exponent) {
+    const unit = 10n ** BigInt(given.exponent - stored.exponent);
+    const error = 2n * (given.unscaled * unit - stored.unscaled);
+    return error >= -unit && error <= unit ? value : undefined;
+  }
+  return stored.unscaled === given.unscaled && stored.exponent === given.exponent ? value : undefined;
+}
+
+export function isNonFinite(text: string): boolean {
+  return NON_FINITE.has(text);
+}
+
+/** What to send instead of a number that `exactFloat` refuses. Follows "must be". */
+export function floatAdvice(text: string, kind: FloatKind): string {
+  const nearest = kind === 'float' ? Math.fround(Number(text)) : Number(text);
+  if (Number.isNaN(nearest)) return 'a number';
+  if (!Number.isFinite(nearest)) return `within the range of a ${kind}`;
+  return `a number that a ${kind} can hold without rounding; the nearest is ${floatText(nearest, kind)}`;
+}
+
+/** The shortest JSON that `exactFloat` converts to the same value: 0.1 instead of 0.10000000149011612. */
+export function floatText(value: number, kind: FloatKind): string {
+  if (!Number.isFinite(value)) return `"${value}"`;
+  // Parsers with an integer type would drop the sign of -0.
+  if (Object.is(value, -0)) return '-0.0';
+  // Subnormal floats have less precision than the six digits of the others.
+  for (let digits = Math.abs(value) < 2 ** -126 ? 1 : 6; kind === 'float' && digits < 10; digits++) {
+    const short = Number(value.toPrecision(digits));
+    // Parsers of Protobuf's JSON refuse 3.4028235e38, since it is above the largest float.
+    if (Math.fround(short) === value && Math.abs(short) <= MAX_FLOAT) return String(short);
+  }
+  return String(value);
+}
+
+/** Follows "must be". */
+export const WELL_FORMED = 'text without half of a surrogate pair, which UTF-8 cannot represent';
+
+/** Throws for invalid UTF-8, which `toString` would replace by U+FFFD. */
+export function exactText(bytes: Buffer): string {
+  if (!isUtf8(bytes)) throw invalidValue('it has text that is not UTF-8');
+  return bytes.toString();
+}
