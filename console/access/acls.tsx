@@ -31,7 +31,7 @@ export function Acls() {
         <br />
         <code>authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer</code>
         <br />
-        and name yourself in <code>super.users</code>.
+        and require authentication. Name your own user in <code>super.users</code>.
       </p>
     );
   }

@@ -145,14 +145,19 @@ test('a controller alone shows its renewed certificate', { tags: 'long' }, async
   await eventually(async () => expect(await shown()).toBe(new X509Certificate(after.cert).serialNumber));
 });
 
-test('a node without permission is named in the log', async () => {
+test('an unauthenticated node is named in the log, without the advice to make it a super user', async () => {
   const lines: string[] = [];
   const settings = { 'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer' };
   const samsa = await startTestBroker({ ...WITH_CONTROLLER, ...settings }, undefined, lines);
   const node = await samsa.connect('CONTROLLER');
   const answer = await node.request(api.brokerHeartbeat, 1, { brokerId: 2 });
   expect(errorName(answer.errorCode)).toBe('CLUSTER_AUTHORIZATION_FAILED');
-  expect(lines).toContainEqual(expect.stringMatching(/^User:ANONYMOUS may not do .* add it to super\.users/));
+  expect(lines).toContainEqual(
+    expect.stringMatching(
+      /^User:ANONYMOUS may not do .* require SASL or client certificates on the listener CONTROLLER/,
+    ),
+  );
+  expect(lines.join()).not.toContain('super.users');
 });
 
 test('an envelope cannot contain DescribeDelegationToken, and is accepted only on the inter-broker listener', async () => {

@@ -276,7 +276,9 @@ export class AutoBalancer {
     const isRefused = failure instanceof KafkaError && failure.error.endsWith('AUTHORIZATION_FAILED');
     this.#tell(
       `has failed: ${message}`,
-      isRefused ? "Add the brokers' user to super.users." : 'It tries again by itself.',
+      isRefused
+        ? "Brokers must authenticate, with SASL or certificates. Add the brokers' user to super.users."
+        : 'It tries again by itself.',
     );
   }
 

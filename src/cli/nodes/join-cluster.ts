@@ -127,7 +127,7 @@ export class Controllers {
 
 function adviceFor(failure: ConnectionError | KafkaError, { host }: Address): string {
   if (failure instanceof KafkaError && failure.error === 'CLUSTER_AUTHORIZATION_FAILED') {
-    return 'Add the user of the nodes to super.users on all machines.';
+    return 'Nodes must authenticate, with SASL or certificates. Add the user of the nodes to super.users on all machines.';
   }
   if (failure instanceof KafkaError) return 'Start most of its controllers; samsa cluster shows them.';
   return (

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import { controllerCount, MOST_NODES } from '../../config/cluster-size.ts';
 import { ConfigError } from '../../config/config-error.ts';
+import { checkControllerProtocol } from '../../config/listeners/listener-config.ts';
 import type { ControllerAddress } from '../../config/quorum-config.ts';
 import { hostAndPort } from '../../net/address.ts';
 import type { VoterEndpoint } from '../../raft/messages.ts';
@@ -83,6 +84,7 @@ function portsOf({ listeners, httpListeners, schemaRegistryListeners }: BrokerCo
 export function planNodes(config: BrokerConfig, brokers: number, machine?: Machine): NodePlan[] {
   const controllers = controllerCount(brokers);
   const { name, host: givenHost, port } = controllerListener(config);
+  checkControllerProtocol(name, config.securityProtocols, config.listeners);
   const { ofListeners, ofHttp } = portsOf(config);
   const firstId = firstNodeOf(machine?.number ?? FIRST_MACHINE);
   const step = portStep([...ofListeners, ...ofHttp, port]);

@@ -29,9 +29,14 @@ export function controllerListenerNames(settings: Settings): string[] {
 export function buildListeners(settings: Settings, quorum: QuorumConfig, hostname: () => string): Listeners {
   const { roles } = quorum;
   const controllerNames = controllerListenerNames(settings);
-  const securityProtocols = protocols(settings, controllerNames);
   const endpoints = parseEndpoints('listeners', splitList(settings.text('listeners') ?? ''));
   checkDistinctPorts('listeners', endpoints);
+  const securityProtocols = protocols(settings, controllerNames, endpoints);
+  // A single broker without such a listener reaches its controller inside the process.
+  const used = controllerNames.filter((name, at) =>
+    roles.controller ? endpoints.some((each) => each.name === name) : at === 0,
+  );
+  for (const name of used) checkControllerProtocol(name, securityProtocols, endpoints);
   const listeners = endpoints.map((endpoint) => withProtocol(endpoint, securityProtocols, settings));
   const brokerEndpoints = endpoints.filter(({ name }) => !controllerNames.includes(name));
   checkControllerListeners(settings, quorum, controllerNames, endpoints);
@@ -57,12 +62,40 @@ export function buildListeners(settings: Settings, quorum: QuorumConfig, hostnam
   return { listeners, advertisedListeners, securityProtocols, interBrokerListenerName, controllerEndpoints };
 }
 
-/** Controller listeners need no mapping if the map is unset and all listeners use PLAINTEXT. */
-function protocols(settings: Settings, controllerNames: readonly string[]): Map<string, SecurityProtocol> {
+/** As in Kafka, controller listeners need no mapping only if the map is unset and no listener uses TLS or SASL. */
+function protocols(
+  settings: Settings,
+  controllerNames: readonly string[],
+  endpoints: readonly Endpoint[],
+): Map<string, SecurityProtocol> {
   const key = 'listener.security.protocol.map';
   const map = parseProtocolMap(key, settings.text(key) ?? '');
-  if (!settings.originals.has(key)) for (const name of controllerNames) if (!map.has(name)) map.set(name, 'PLAINTEXT');
+  const names = [...controllerNames, ...endpoints.map(({ name }) => name)];
+  if (settings.originals.has(key) || names.some((name) => isSecured(map.get(name)))) return map;
+  for (const name of controllerNames) map.set(name, 'PLAINTEXT');
   return map;
+}
+
+function isSecured(protocol: SecurityProtocol | undefined): boolean {
+  return protocol !== undefined && protocol !== 'PLAINTEXT';
+}
+
+/** Throws `ConfigError` if the controller listener has no protocol while another listener uses TLS or SASL. */
+export function checkControllerProtocol(
+  name: string,
+  map: ReadonlyMap<string, SecurityProtocol>,
+  listeners: readonly Pick<Endpoint, 'name'>[],
+): void {
+  const secured = listeners.find((each) => isSecured(map.get(each.name)));
+  if (map.has(name) || secured === undefined) return;
+  const protocol = map.get(secured.name);
+  const others = listeners.flatMap((each) => (map.has(each.name) ? `${each.name}:${map.get(each.name)}` : []));
+  throw new ConfigError(
+    `The controller listener ${name} has no security protocol. It does not default to PLAINTEXT, because ${secured.name} uses ` +
+      `${protocol}, and whoever reaches a controller can create users and ACLs. Set ` +
+      `listener.security.protocol.map=${[...others, `${name}:${protocol}`].join()}. Use ${name}:PLAINTEXT only if nobody but the ` +
+      'nodes can reach that port.',
+  );
 }
 
 function withProtocol(

@@ -3,7 +3,7 @@ import { KafkaError } from '../../../protocol/errors.ts';
 import { AclOperation, CLUSTER_NAME, ResourceType } from '../../metadata/image/acls.ts';
 import { ConfigResource } from '../../metadata/image/image.ts';
 import type { Authorizer } from '../../security/authorizer.ts';
-import { principalName } from '../../security/principal.ts';
+import { ANONYMOUS, principalName } from '../../security/principal.ts';
 import type { ControllerContext } from '../context.ts';
 import type { RequestContext } from '../request-context.ts';
 
@@ -93,10 +93,15 @@ export function mayActAsNode(
   }
   const { clientHost, listenerName } = context;
   const principal = principalName(context.principal);
+  // As a super user, ANONYMOUS would give everybody who reaches the port all rights.
+  const advice =
+    principal === principalName(ANONYMOUS)
+      ? `require SASL or client certificates on the listener ${listenerName}, so that nodes have a user to authorize`
+      : 'add it to super.users of every node';
   broker.warnings.warn(`node ${principal}`, (leftOut) =>
     broker.logger.warn(
       { principal, clientHost, listener: listenerName, leftOut },
-      `${principal} may not do what nodes of the cluster do, and was refused. If it is one, add it to super.users of every node.`,
+      `${principal} may not do what nodes of the cluster do, and was refused. If it is one, ${advice}.`,
     ),
   );
   return false;
