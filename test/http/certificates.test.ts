@@ -108,3 +108,25 @@ describe('a certificate over https://', () => {
     expect(await statusFor(port, undefined, carol)).toBeNull();
   });
 });
+
+describe('without a truststore, client certificates are not checked against public CAs', () => {
+  const { 'ssl.truststore.certificates': trusted, ...untrusting } = TLS;
+  const mutual = { ...untrusting, listeners: 'SSL://127.0.0.1:0', 'security.inter.broker.protocol': 'SSL' };
+
+  test.each(['required', 'requested'])('a Kafka listener where they are %s refuses to start', async (clientAuth) => {
+    await expect(startHttp({ ...mutual, 'ssl.client.auth': clientAuth })).rejects.toThrow(
+      'Set listener.name.ssl.ssl.truststore.location',
+    );
+  });
+
+  test('https:// refuses to start if only another listener has one', async () => {
+    const settings = {
+      ...mutual,
+      'ssl.client.auth': 'required',
+      'listener.name.ssl.ssl.truststore.certificates': trusted,
+    };
+    await expect(startHttp(settings)).rejects.toThrow('Set listener.name.https.ssl.truststore.location');
+    const { http } = await startHttp({ ...settings, 'listener.name.https.ssl.truststore.certificates': trusted });
+    expect(await statusFor(http.listeners[0]!.port, alice)).toBe(201);
+  });
+});

@@ -6,6 +6,7 @@ import { X509Certificate } from 'node:crypto';
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import { ConfigError } from '../../config/config-error.ts';
+import { listenerPrefix } from '../../config/listeners/listener-values.ts';
 import { negotiated } from '../../config/security/client-tls.ts';
 import { PEM_CERTIFICATE, tlsIdentity, trustedCertificates } from '../../config/security/keystore.ts';
 import { type SslConfig, sslConfig } from '../../config/security/ssl-config.ts';
@@ -42,7 +43,7 @@ export class ListenersTls {
       if (!securityProtocol.endsWith('SSL')) continue;
       const isSasl = securityProtocol === 'SASL_SSL';
       const ssl = sslConfig(settings, name, isSasl);
-      const current = await listenerTls(ssl);
+      const current = await listenerTls(name, ssl);
       warnOfOldCertificates(logger, name, current);
       loaded.push({ name, isSasl, mapper: principalMapper(ssl), current });
     }
@@ -101,7 +102,7 @@ export class ListenersTls {
 /** The new configuration of a listener. Also throws `ConfigError` for changes that Kafka refuses at run time. */
 async function changed({ name, isSasl, current }: Listener, settings: Settings): Promise<ListenerTls> {
   const ssl = sslConfig(settings, name, isSasl);
-  const tls = await listenerTls(ssl);
+  const tls = await listenerTls(name, ssl);
   if (current.ca === undefined && tls.ca !== undefined) {
     throw new ConfigError('Cannot add SSL truststore to an existing listener for which no truststore was configured.');
   }
@@ -124,8 +125,15 @@ function alternativeNames({ subjectAltName }: X509Certificate): string[] {
 }
 
 /** Rejects with `ConfigError`. */
-export async function listenerTls(ssl: SslConfig): Promise<ListenerTls> {
+export async function listenerTls(name: string, ssl: SslConfig): Promise<ListenerTls> {
   const ca = await trustedCertificates(ssl);
+  const prefix = listenerPrefix(name);
+  if (ca === null && ssl.clientAuth !== 'none') {
+    throw new ConfigError(
+      `The listener ${name} asks for client certificates (ssl.client.auth=${ssl.clientAuth}) but has no truststore, so a certificate of any ` +
+        `public CA would authenticate. Set ${prefix}ssl.truststore.location to your CA, or ${prefix}ssl.client.auth=none.`,
+    );
+  }
   const tls: ListenerTls = {
     ...(await tlsIdentity(ssl)),
     ...(ca === null ? {} : { ca: [...ca] }),

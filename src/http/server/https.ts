@@ -46,7 +46,7 @@ export class Https {
   /** Rejects with `ConfigError`. */
   static async load(options: HttpsOptions): Promise<Https> {
     const ssl = httpsConfig(options.broker.settings, options.config);
-    const tls = await listenerTls(ssl);
+    const tls = await listenerTls(NAME, ssl);
     warnOfOldCertificates(options.logger, NAME, tls);
     return new Https(options, principalMapper(ssl), tls);
   }
@@ -82,11 +82,10 @@ export class Https {
    * unusable certificates are refused. If a file becomes unusable later, the old certificate stays in use.
    */
   follow(servers: readonly FastifyInstance['server'][]): () => void {
-    const { broker, config } = this.#options;
-    return broker.onConfigs({
-      async check(settings) {
+    return this.#options.broker.onConfigs({
+      check: async (settings) => {
         try {
-          await listenerTls(httpsConfig(settings, config));
+          await this.#changed(settings);
         } catch (cause) {
           if (!(cause instanceof ConfigError)) throw cause;
           throw new KafkaError('INVALID_REQUEST', cause.message, { cause });
@@ -98,10 +97,15 @@ export class Https {
     });
   }
 
+  /** A running server keeps asking for client certificates, so it keeps needing a truststore. */
+  #changed(settings: Settings): Promise<ListenerTls> {
+    return listenerTls(NAME, { ...httpsConfig(settings, this.#options.config), clientAuth: this.#current.clientAuth });
+  }
+
   async #reload(settings: Settings, servers: readonly FastifyInstance['server'][]): Promise<void> {
-    const { config, logger } = this.#options;
+    const { logger } = this.#options;
     try {
-      const tls = { ...(await listenerTls(httpsConfig(settings, config))), clientAuth: this.#current.clientAuth };
+      const tls = await this.#changed(settings);
       if (JSON.stringify(tls) === JSON.stringify(this.#current)) return;
       this.#current = tls;
       for (const server of servers) {

@@ -30,6 +30,7 @@ const SETTINGS = {
   'delegation.token.max.lifetime.ms': 60_000,
   'delegation.token.expiry.check.interval.ms': 10_000,
   'ssl.keystore.type': 'PEM',
+  'ssl.truststore.type': 'PEM',
   'ssl.client.auth': 'requested',
   'auto.create.topics.enable': false,
   'offsets.topic.num.partitions': 2,
@@ -52,7 +53,8 @@ export class BrokerProcess {
   readonly directory = join(this.#home, 'data');
   /** Signs the tokens that the broker accepts. */
   readonly key = signingKey('fuzz');
-  readonly certificate = authority().issue({ CN: 'localhost' });
+  readonly #authority = authority();
+  readonly certificate = this.#authority.issue({ CN: 'localhost' });
   /** By the name of the listener, and `http`. */
   readonly ports: Record<string, number> = {};
   /** What the fuzzers have done, for the report. */
@@ -69,6 +71,7 @@ export class BrokerProcess {
     const keys = [{ kid, ...publicKey.export({ format: 'jwk' }) }];
     writeFileSync(join(this.#home, 'keys.json'), JSON.stringify({ keys }));
     writeFileSync(join(this.#home, 'broker.pem'), this.certificate.key + this.certificate.cert);
+    writeFileSync(join(this.#home, 'ca.pem'), this.#authority.cert);
   }
 
   get isRunning(): boolean {
@@ -85,6 +88,7 @@ export class BrokerProcess {
       ...SETTINGS,
       'log.dirs': this.directory,
       'ssl.keystore.location': join(this.#home, 'broker.pem'),
+      'ssl.truststore.location': join(this.#home, 'ca.pem'),
       'sasl.oauthbearer.jwks.endpoint.url': `file://${join(this.#home, 'keys.json')}`,
     }).flatMap((pair) => ['--set', pair.join('=')]);
     const main = join(this.#build, 'dist/cli/main.js');
