@@ -1,6 +1,6 @@
 # An image of a Samsa broker: the single file and the C library, without a shell (docs/docker.md).
 #   docker build -t samsa -f docs/deploy/Dockerfile .
-#   docker run -p 9092:9092 -p 8082:8082 -v samsa:/var/lib/samsa -e KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://localhost:9092 samsa
+#   docker run -p 127.0.0.1:9092:9092 -p 127.0.0.1:8082:8082 -v samsa:/var/lib/samsa -e KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://localhost:9092 samsa
 # With `--target with-shell`, the same on Debian, for Compose files with scripts.
 FROM node:24-trixie-slim AS build
 WORKDIR /src

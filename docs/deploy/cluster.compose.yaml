@@ -28,7 +28,7 @@ x-cluster: &cluster
 services:
   kafka-1:
     <<: *node
-    ports: ['9092:9092', '8082:8082']
+    ports: ['127.0.0.1:9092:9092', '127.0.0.1:8082:8082']
     environment:
       <<: *cluster
       KAFKA_NODE_ID: 1
@@ -37,7 +37,7 @@ services:
     volumes: ['kafka-1:/var/lib/samsa']
   kafka-2:
     <<: *node
-    ports: ['9093:9093', '8083:8082']
+    ports: ['127.0.0.1:9093:9093', '127.0.0.1:8083:8082']
     environment:
       <<: *cluster
       KAFKA_NODE_ID: 2
@@ -46,7 +46,7 @@ services:
     volumes: ['kafka-2:/var/lib/samsa']
   kafka-3:
     <<: *node
-    ports: ['9094:9094', '8084:8082']
+    ports: ['127.0.0.1:9094:9094', '127.0.0.1:8084:8082']
     environment:
       <<: *cluster
       KAFKA_NODE_ID: 3

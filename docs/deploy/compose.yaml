@@ -6,7 +6,7 @@ services:
     build: &samsa
       context: ../..
       dockerfile: docs/deploy/Dockerfile
-    ports: ['9092:9092', '8082:8082']
+    ports: ['127.0.0.1:9092:9092', '127.0.0.1:8082:8082']
     environment:
       # Other containers connect to broker:19092, programs on the host to localhost:9092.
       KAFKA_LISTENERS: CONTAINERS://:19092,HOST://:9092
@@ -24,7 +24,7 @@ services:
   # Clients log in: security.protocol=SASL_PLAINTEXT, sasl.mechanism=PLAIN, and `curl -u alice:alice-secret` over HTTP.
   with-logins:
     build: *samsa
-    ports: ['9094:9094', '8084:8082']
+    ports: ['127.0.0.1:9094:9094', '127.0.0.1:8084:8082']
     environment:
       KAFKA_LISTENERS: CONTAINERS://:19094,HOST://:9094
       KAFKA_ADVERTISED_LISTENERS: CONTAINERS://with-logins:19094,HOST://localhost:9094

@@ -7,7 +7,7 @@ jobs:
       kafka:
         # Where you have pushed the image.
         image: ghcr.io/${{ github.repository_owner }}/samsa:latest
-        ports: ['9092:9092', '8082:8082']
+        ports: ['127.0.0.1:9092:9092', '127.0.0.1:8082:8082']
         # The steps begin when the image's health check passes.
         options: --health-interval 1s
     env:

@@ -241,7 +241,7 @@ test.each(['broker', 'with-logins'])(
     // Clients on the host come back to the port that is published, and reach all addresses of the container.
     const host = asWritten.config.advertisedListeners.find((listener) => listener.name === 'HOST')!;
     expect(host.host).toBe('localhost');
-    expect(ports).toContain(`${host.port}:${host.port}`);
+    expect(ports).toContain(`127.0.0.1:${host.port}:${host.port}`);
     expect(ports.at(-1)).toMatch(new RegExp(`:${asWritten.config.httpListeners[0]!.port}$`));
 
     const here = Object.entries(environment).map(([variable, value]) => {

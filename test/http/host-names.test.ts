@@ -1,6 +1,10 @@
 /** A page can have its own name point at this machine (DNS rebinding), and is of the broker's origin then. */
+import { readdirSync, readFileSync } from 'node:fs';
 import { request } from 'node:http';
+import { join } from 'node:path';
+import Fastify from 'fastify';
 import { expect, test } from 'vitest';
+import { refuseNamesOfOthers } from '../../src/http/server/origins.ts';
 import { sharedHttp, type TestHttp } from './support.ts';
 
 const startHttp = sharedHttp();
@@ -62,4 +66,24 @@ test('http.allowed.hosts allows more names, and authenticated requests may use a
   const authorization = `Basic ${Buffer.from('alice:secret').toString('base64')}`;
   expect(await statusFor('evil.example.com', closed, { authorization })).toBe(200);
   expect(await statusFor('evil.example.com', closed)).toBe(401);
+});
+
+test('requests from other addresses are checked too, such as those through a port that Docker publishes', async () => {
+  const app = Fastify().addHook('onRequest', refuseNamesOfOthers([]));
+  app.get('/topics', async () => 'topics');
+  const bodyFor = async (host: string) =>
+    (await app.inject({ url: '/topics', remoteAddress: '172.17.0.1', headers: { host } })).body;
+  expect(await bodyFor('localhost:8082')).toBe('topics');
+  expect(await bodyFor('evil.example:8082')).toContain('name it in http.allowed.hosts');
+});
+
+test('the examples publish container ports on 127.0.0.1 only', () => {
+  const root = join(import.meta.dirname, '..', '..');
+  const docs = readdirSync(join(root, 'docs'), { recursive: true, encoding: 'utf8' }).map((path) => join('docs', path));
+  const published = ['README.md', ...docs]
+    .filter((path) => /(\.md|\.yaml|Dockerfile)$/.test(path) && !path.includes('node_modules'))
+    .flatMap((path) => readFileSync(join(root, path), 'utf8').match(/(docker run |ports: \[).*/g) ?? [])
+    .flatMap((line) => line.match(/(?<=-p |--publish |['"])[\d.:]+:\d+/g) ?? []);
+  expect(published.length).toBeGreaterThan(10);
+  expect(published.filter((mapping) => !mapping.startsWith('127.0.0.1:'))).toEqual([]);
 });

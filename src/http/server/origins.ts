@@ -7,7 +7,6 @@
 import type { FastifyRequest, onRequestHookHandler } from 'fastify';
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
-import { isLoopback } from '../../net/address.ts';
 import { isAddress } from '../../platform/network/ip-address.ts';
 import { isProbe } from './authentication.ts';
 
@@ -77,7 +76,8 @@ export class Origins {
 /**
  * For brokers without authentication. The owner of a domain can let its name point to this machine while one of their
  * pages is open (DNS rebinding). The browser then takes the page and the broker for the same origin, and only the Host
- * header shows the difference.
+ * header shows the difference. The client's address proves nothing: the browser may be behind Docker's port forwarding, or anywhere
+ * in the network.
  * @param own names of this machine in the configuration
  */
 export function refuseNamesOfOthers(own: readonly string[]): onRequestHookHandler {
@@ -85,15 +85,10 @@ export function refuseNamesOfOthers(own: readonly string[]): onRequestHookHandle
   return (request, _reply, done) => {
     const name = request.hostname.toLowerCase().replace(/^\[|\]$/g, '');
     if (LOCAL_NAME.test(name) || isAddress(name) || known.has(name)) return done();
-    if (isProbe(request) || !isFromThisMachine(request.socket)) return done();
+    if (isProbe(request)) return done();
     const sentence = `${name} may be a name that a page gave to this machine; name it in http.allowed.hosts if it is yours`;
     done(new KafkaError('CLUSTER_AUTHORIZATION_FAILED', sentence));
   };
-}
-
-/** The connection uses loopback, or has the same address on both ends. */
-function isFromThisMachine({ localAddress, remoteAddress }: FastifyRequest['socket']): boolean {
-  return isLoopback(localAddress ?? '') || localAddress === remoteAddress;
 }
 
 function refusal({ headers: { origin = 'another origin', host } }: FastifyRequest, what: string): KafkaError {

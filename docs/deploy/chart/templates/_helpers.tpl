@@ -53,6 +53,10 @@ listener.name.brokers.ssl.client.auth=required
 listener.name.controller.ssl.client.auth=required
 {{- else }}
 http.listeners=http://0.0.0.0:8082
+{{- if not (hasKey .Values.config "http.allowed.hosts") }}
+{{- $service := printf "%s.%s" (include "samsa.name" .) .Release.Namespace }}
+http.allowed.hosts={{ $service }},{{ $service }}.svc,{{ $service }}.svc.{{ .Values.clusterDomain }}
+{{- end }}
 {{- end }}
 {{- range $key, $value := .Values.config }}
 {{- /* Helm reads numbers as floats, and would print 604800000 as 6.048e+08. */}}
