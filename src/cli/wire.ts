@@ -4,6 +4,7 @@
  * version, error}`. Holds one line in memory.
  */
 import { pipeline } from 'node:stream/promises';
+import { printable } from '../platform/printable.ts';
 import { type WireMessage, wireBody, wireFrame } from './wire-message.ts';
 
 export interface WireOptions {
@@ -27,7 +28,7 @@ export async function wire(
 ): Promise<void> {
   const transcode = frame ? wireFrame : wireBody;
   async function* answers(source: AsyncIterable<Buffer | string>): AsyncGenerator<string> {
-    for await (const line of linesOf(source)) yield `${answerTo(line, transcode)}\n`;
+    for await (const line of linesOf(source)) yield `${printable(answerTo(line, transcode))}\n`;
   }
   try {
     await pipeline(input, answers, output, { end: false, ...(signal === undefined ? {} : { signal }) });

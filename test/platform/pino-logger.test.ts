@@ -31,3 +31,12 @@ test('lines for people have the time, the level, the sentence and the fields', a
     /^\[\d\d:\d\d:\d\d\.\d{3}\] INFO: listening \{"listener":"PLAINTEXT"\}\n$/,
   );
 });
+
+test("a client's escape sequences do not reach the terminal", async () => {
+  const destination = sink();
+  const logger = await createPinoLogger({ level: 'info', pretty: true, destination });
+  const clientId = '\x1b[2J\x9b2J\u202e';
+  logger.warn({ clientId, err: new Error(clientId) }, `refused ${clientId}`);
+  expect(destination.lines.join('')).toContain(String.raw`refused \u001b[2J\u009b2J\u202e`);
+  expect([...clientId].filter((each) => destination.lines.join('').includes(each))).toEqual([...'[2J2J']);
+});

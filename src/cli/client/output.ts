@@ -1,6 +1,8 @@
-/** Prints results as aligned columns for people, with colours on a terminal, or as JSON for programs. */
+/** Prints results as aligned columns for people, with colours on a terminal, or as JSON for programs. Control characters are escaped. */
 import { styleText } from 'node:util';
 import type { Finding } from '../../client/health/finding.ts';
+import { printable, printableLine } from '../../platform/printable.ts';
+import { systemRandom } from '../../platform/random.ts';
 
 export interface OutputStream {
   readonly isTTY?: boolean;
@@ -19,6 +21,8 @@ export class Output {
   readonly isJson: boolean;
   readonly #stream: OutputStream;
   readonly #hasColors: boolean;
+  /** Stands for the ESC of our own colours until `line` has escaped all others. Data cannot guess it. */
+  readonly #ownEscape = systemRandom.bytes(16).toString('hex');
 
   constructor(stream: OutputStream, isJson: boolean) {
     this.#stream = stream;
@@ -26,14 +30,14 @@ export class Output {
     this.#hasColors = !isJson && stream.isTTY === true && (stream.hasColors?.() ?? false);
   }
 
-  /** `text` in colour if the terminal supports it. */
+  /** `text` in colour if the terminal supports it. Print the result with `line`. */
   style(style: Style, text: string): string {
-    return this.#hasColors ? styleText(style, text) : text;
+    return this.#hasColors ? styleText(style, printableLine(text)).replaceAll('\x1b', this.#ownEscape) : text;
   }
 
   /** Prints a line, except in JSON mode. */
   line(text = ''): void {
-    if (!this.isJson) this.#stream.write(`${text}\n`);
+    if (!this.isJson) this.#stream.write(`${printableLine(text).replaceAll(this.#ownEscape, '\x1b')}\n`);
   }
 
   /** Prints what is well or wrong, and what to do, except in JSON mode. */
@@ -45,13 +49,14 @@ export class Output {
 
   /** Prints a value, only in JSON mode. */
   json(value: unknown): void {
-    if (this.isJson) this.#stream.write(`${JSON.stringify(value, null, 2)}\n`);
+    if (this.isJson) this.#stream.write(`${printable(JSON.stringify(value, null, 2))}\n`);
   }
 
-  /** Writes bytes in both modes. Resolves with false when standard output was closed. */
+  /** Writes bytes in both modes, unchanged unless they go to a terminal. Resolves with false when standard output was closed. */
   raw(bytes: string | Uint8Array): Promise<boolean> {
+    const shown = this.#stream.isTTY === true ? printable(Buffer.from(bytes).toString()) : bytes;
     return new Promise((resolve) => {
-      this.#stream.write(bytes, (failure) => resolve(failure === undefined || failure === null));
+      this.#stream.write(shown, (failure) => resolve(failure === undefined || failure === null));
     });
   }
 
@@ -61,7 +66,8 @@ export class Output {
       this.json(rows);
       return;
     }
-    const text = (cell: Cell | undefined): string => (cell === null || cell === undefined ? '-' : String(cell));
+    const text = (cell: Cell | undefined): string =>
+      cell === null || cell === undefined ? '-' : printableLine(String(cell));
     const widths = columns.map((column) => Math.max(column.length, ...rows.map((row) => text(row[column]).length)));
     const isNumeric = columns.map((column) => rows.every((row) => typeof row[column] !== 'string'));
     const format = (cells: readonly string[]): string =>

@@ -6,6 +6,7 @@ import { Cluster } from '../../client/cluster.ts';
 import { parsePropertiesFile } from '../../config/sources/properties-file.ts';
 import { ConnectionError } from '../../net/client-socket.ts';
 import { SystemClock } from '../../platform/clock.ts';
+import { printable } from '../../platform/printable.ts';
 import { systemRandom } from '../../platform/random.ts';
 import { ExitCode } from '../exit-code.ts';
 import { sentence } from '../sentence.ts';
@@ -51,20 +52,22 @@ export async function withCluster(
   work: (session: Session) => Promise<unknown>,
 ): Promise<number> {
   let cluster: Cluster | undefined;
+  // Errors quote names and messages that come from the cluster.
+  const stderr = { write: (text: string) => environment.stderr.write(printable(text)) };
   try {
     cluster = new Cluster(await loadClientConfig(flags, environment.env), {
       clock: new SystemClock(),
       random: systemRandom,
-      onTrouble: (failure) => void environment.stderr.write(`samsa: still trying: ${explain(failure).text}\n`),
+      onTrouble: (failure) => void stderr.write(`samsa: still trying: ${explain(failure).text}\n`),
     });
     const output = new Output(environment.stdout, flags.json === true);
-    const code = await work({ ...environment, cluster, output });
+    const code = await work({ ...environment, stderr, cluster, output });
     return typeof code === 'number' ? code : ExitCode.OK;
   } catch (failure) {
     // The user stopped the command.
     if (failure instanceof Error && failure.name === 'AbortError') return ExitCode.OK;
     const { text, code } = explain(failure);
-    environment.stderr.write(`samsa: ${text}\n`);
+    stderr.write(`samsa: ${text}\n`);
     return code;
   } finally {
     cluster?.close();

@@ -1,4 +1,5 @@
 /** Writes lines to a stream in large chunks and waits for each. So the file is read no faster than the output. */
+import { printable } from '../../platform/printable.ts';
 
 const CHUNK_CHARS = 65_536;
 
@@ -22,7 +23,8 @@ export class LineWriter {
   }
 
   async flush(): Promise<void> {
-    const text = this.#pending;
+    // Other programs get exactly what Kafka's tool prints.
+    const text = 'isTTY' in this.#stream && this.#stream.isTTY === true ? printable(this.#pending) : this.#pending;
     this.#pending = '';
     if (text === '' || this.#isClosed) return;
     await new Promise<void>((resolve, reject) => {

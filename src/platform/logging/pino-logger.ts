@@ -1,5 +1,6 @@
 /** The Logger interface on top of pino. Writes readable lines on a terminal, and JSON lines everywhere else. */
 import { type DestinationStream, type Logger as PinoLogger, pino } from 'pino';
+import { printable } from '../printable.ts';
 import type { Logger } from './logger.ts';
 
 const MOST_WAITING_CHARACTERS = 1_000_000;
@@ -58,5 +59,15 @@ async function prettyStream(output: DestinationStream, colorize: boolean): Promi
     ignore: 'node',
     messageFormat: '{if node}node {node}: {end}{msg}',
   });
-  return { write: (line) => output.write(prettify(line)) };
+  const withoutControls = (_key: string, value: unknown) => (typeof value === 'string' ? printable(value) : value);
+  return {
+    write(line) {
+      try {
+        output.write(prettify(JSON.parse(line, withoutControls)));
+      } catch {
+        // The last line of a node that was killed may be incomplete.
+        output.write(printable(line));
+      }
+    },
+  };
 }
