@@ -4,7 +4,7 @@ import { BrokerSessions } from '../../src/metadata/broker-sessions.ts';
 import { LeaderProgress } from '../../src/raft/leader-progress.ts';
 import { seeds } from '../support/long.ts';
 import { runCreatedTopics } from './created-topics.ts';
-import { forSeeds, overSeeds } from './seeds.ts';
+import { findViolation, forSeeds, overSeeds } from './seeds.ts';
 
 const SEEDS = seeds(1, 25);
 /** In so many a mistake has to show. */
@@ -31,11 +31,11 @@ describe.skipIf(process.env.SEED !== undefined)('the simulation finds a cluster 
       this.commitAll(endOffset);
       return true;
     });
-    await expect(overSeeds(MUTATION_SEEDS, runCreatedTopics)).rejects.toThrow(/was created, and is gone|committed/);
+    await findViolation(MUTATION_SEEDS, runCreatedTopics, /was created, and is gone/);
   });
 
   it('controllers do not miss a silent broker', { ...forSeeds(MUTATION_SEEDS), tags: 'long' }, async () => {
     vi.spyOn(BrokerSessions.prototype, 'isValid').mockReturnValue(true);
-    await expect(overSeeds(MUTATION_SEEDS, runCreatedTopics)).rejects.toThrow('not within');
+    await findViolation(MUTATION_SEEDS, runCreatedTopics, /is never fenced/);
   });
 });

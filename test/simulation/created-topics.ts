@@ -51,7 +51,15 @@ export async function runCreatedTopics(seed: number): Promise<CreatedTopicsRun> 
   world.tell(`${machine.name} is switched off`);
   machine.losePower();
   const others = IDS.filter((id) => id !== lost);
-  await world.until('the others go on without their controller', () => world.allKnow(others), CALM_MS);
+  await world
+    .until('the others go on without their controller', () => world.allKnow(others), CALM_MS)
+    .catch((failure) => {
+      const isUnfenced = world.nodes.every((node) => imageOf(node).brokers.get(lost)?.fenced === false);
+      const hasNewController = world.controller !== undefined;
+      throw hasNewController && isUnfenced
+        ? new Violation(`broker ${lost} is switched off, and is never fenced`)
+        : failure;
+    });
   const images = () => world.nodes.map(imageOf);
   await world.until('they know the same', () => new Set(images().map(({ offset }) => offset)).size === 1, CALM_MS);
   const [one, other] = images().map(({ controllerId, configs, ...image }) => image);

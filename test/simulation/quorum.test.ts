@@ -6,7 +6,7 @@ import { afterEach, describe, expect, it, vi } from 'vitest';
 import { MemoryFileSystem } from '../../src/platform/files/memory-file-system.ts';
 import { QuorumMember } from '../../src/raft/quorum-member.ts';
 import { runQuorum } from './quorum.ts';
-import { forSeeds, overSeeds } from './seeds.ts';
+import { findViolation, forSeeds, overSeeds } from './seeds.ts';
 
 const SEEDS = 100;
 /** In so many a mistake has to show. */
@@ -32,7 +32,7 @@ describe.skipIf(process.env.SEED !== undefined)('the simulation finds controller
 
   it('vote twice in an epoch', forSeeds(MUTATION_SEEDS), async () => {
     vi.spyOn(QuorumMember.prototype, 'vote').mockImplementation(() => {});
-    await expect(overSeeds(MUTATION_SEEDS, runQuorum)).rejects.toThrow(/lead epoch|committed at offset/);
+    await findViolation(MUTATION_SEEDS, runQuorum, /lead epoch|committed at offset/);
   });
 
   it('acknowledge records before they are flushed', forSeeds(MUTATION_SEEDS), async () => {
@@ -40,6 +40,6 @@ describe.skipIf(process.env.SEED !== undefined)('the simulation finds controller
     vi.spyOn(MemoryFileSystem.prototype, 'open').mockImplementation(async function (this: MemoryFileSystem, ...args) {
       return { ...(await open.apply(this, args)), sync: async () => {} };
     });
-    await expect(overSeeds(MUTATION_SEEDS, runQuorum)).rejects.toThrow(/committed/);
+    await findViolation(MUTATION_SEEDS, runQuorum, /committed at offset|something else is committed/);
   });
 });

@@ -32,3 +32,25 @@ export async function overSeeds<T>(usual: Usual, run: (seed: number) => Promise<
   }
   return results;
 }
+
+/**
+ * For planted bugs. Resolves with the first seed that violates the invariant, and its message. Other failures do not count,
+ * least of all timeouts.
+ */
+export async function findViolation(
+  usual: Usual,
+  run: (seed: number) => Promise<unknown>,
+  invariant: RegExp,
+): Promise<string> {
+  const others: string[] = [];
+  for (const seed of chosen(usual)) {
+    try {
+      await run(seed);
+    } catch (failure) {
+      const found = `SEED=${seed}: ${failure instanceof Error ? failure.message : failure}`;
+      if (invariant.test(found)) return found;
+      others.push(found);
+    }
+  }
+  throw new Error([`no seed violates ${invariant}`, ...others].join('\n'));
+}

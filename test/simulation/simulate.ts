@@ -1,24 +1,27 @@
 /**
  * Runs histories one after another, in a process of `scripts/simulation.mjs`. Arguments: what to simulate, the first seed,
- * and how many. The exit code is 1 if a history failed, or if none of them shows a planted bug.
+ * and how many. The exit code is 1 if a history failed, or if none of them shows a planted bug. The last message to the parent
+ * process has the counts.
  */
 import { inspect } from 'node:util';
 import { troubledWorld } from '../raft/simulation/troubled-world.ts';
-import { runFencedCoordinator } from './cluster/fenced-coordinator.ts';
+import { describeLoss, type Loss } from './cluster/loss-watch.ts';
 import { plantedBugs } from './cluster/planted-bugs.ts';
 import { plantedBalancingBugs, runBalancing } from './cluster/run-balancing.ts';
 import { runCluster } from './cluster/run-cluster.ts';
-import { runStraddlingAppend } from './cluster/straddling-append.ts';
 import { runCreatedTopics } from './created-topics.ts';
 import { runIdempotentProducers } from './idempotent-producers.ts';
+import { catchBug, type PlantedBugs } from './planted-bug.ts';
 import { runQuorum } from './quorum.ts';
 import { plantedShareBugs } from './share/planted-bugs.ts';
 import { runShareGroup } from './share/run-share-group.ts';
 import { plantedTierBugs, runTieredCluster } from './tier/run-tiered-cluster.ts';
 import { runTransactions } from './transactions/run-transactions.ts';
 
-/** Each throws a `Violation`. */
-const simulations: Readonly<Record<string, (seed: number) => Promise<unknown>>> = {
+/** Throws a `Violation`. */
+type Simulation = (seed: number) => Promise<unknown>;
+
+const simulations: Readonly<Record<string, Simulation>> = {
   cluster: runCluster,
   balancing: runBalancing,
   tiered: runTieredCluster,
@@ -32,44 +35,46 @@ const simulations: Readonly<Record<string, (seed: number) => Promise<unknown>>> 
 
 const [kind = 'cluster', first = '1', count = '1'] = process.argv.slice(2);
 const seeds = Array.from({ length: Number(count) }, (_, i) => Number(first) + i);
+const counts = { histories: 0, failed: 0, withLosses: 0, losses: 0, lostRecords: 0 };
 if (kind === 'planted') {
-  await findPlantedBugs(plantedBugs, [runFencedCoordinator, runStraddlingAppend, runCluster]);
-  await findPlantedBugs(plantedShareBugs, [runShareGroup]);
-  await findPlantedBugs(plantedTierBugs, [runTieredCluster]);
-  await findPlantedBugs(plantedBalancingBugs, [runBalancing]);
+  await catchBugs({ ...plantedBugs, ...plantedShareBugs, ...plantedTierBugs, ...plantedBalancingBugs });
 } else await simulate(simulations[kind]!);
+await new Promise((resolve) => process.send?.(counts, resolve) ?? resolve(null));
 // Killed brokers may still wait for something.
 process.exit();
 
-async function simulate(run: (seed: number) => Promise<unknown>): Promise<void> {
+async function simulate(run: Simulation): Promise<void> {
   for (const seed of seeds) {
+    counts.histories++;
     try {
       const result = await run(seed);
-      if (seeds.length === 1) console.log(`seed ${seed}:`, result);
+      const losses = hasLosses(result) ? result.excusedLosses : [];
+      if (losses.length > 0) counts.withLosses++;
+      for (const loss of losses) {
+        counts.losses++;
+        counts.lostRecords += loss.to - loss.from;
+        console.log(`seed ${seed}: excused: ${describeLoss(loss)}`);
+      }
+      if (seeds.length === 1) console.log(`seed ${seed}:`, inspect(result, { depth: 1 }));
     } catch (failure) {
+      counts.failed++;
       process.exitCode = 1;
-      console.log(`seed ${seed}: ${seeds.length === 1 ? inspect(failure) : failure}`);
+      console.log(`seed ${seed}: FAILED: ${seeds.length === 1 ? inspect(failure) : failure}`);
     }
   }
 }
 
-async function findPlantedBugs(
-  bugs: Readonly<Record<string, () => () => void>>,
-  runs: readonly ((seed: number) => Promise<unknown>)[],
-): Promise<void> {
-  for (const [name, plant] of Object.entries(bugs)) {
-    const remove = plant();
-    let found = 'not found';
-    for (const seed of seeds) {
-      try {
-        for (const run of runs) await run(seed);
-      } catch (failure) {
-        found = `seed ${seed}: ${failure}`;
-        break;
-      }
+function hasLosses(result: unknown): result is { readonly excusedLosses: readonly Loss[] } {
+  return typeof result === 'object' && result !== null && 'excusedLosses' in result;
+}
+
+async function catchBugs(bugs: PlantedBugs): Promise<void> {
+  for (const [name, bug] of Object.entries(bugs)) {
+    try {
+      console.log(`${name}: ${await catchBug(bug, seeds)}`);
+    } catch (failure) {
+      process.exitCode = 1;
+      console.log(`${name}: NOT FOUND: ${failure}`);
     }
-    remove();
-    if (found === 'not found') process.exitCode = 1;
-    console.log(`${name}: ${found}`);
   }
 }

@@ -16,6 +16,9 @@ export type Program = (ports: ProcessPorts) => Promise<void>;
 
 export type Range = readonly [least: number, most: number];
 
+/** Something did not happen in time. Almost any bug can cause that, so it identifies none. */
+export class Timeout extends Violation {}
+
 export class World {
   readonly random: Random;
   readonly time = new VirtualTime();
@@ -82,7 +85,7 @@ export class World {
 
   /** Runs until `isTrue`; rejects as `fail` was called, and when `withinMs` pass before. `what` names what is awaited. */
   async until(what: string, isTrue: () => boolean, withinMs: number): Promise<void> {
-    if (!(await this.#run(isTrue, withinMs))) throw new Violation(`${what}: not within ${withinMs} ms`);
+    if (!(await this.#run(isTrue, withinMs))) throw new Timeout(`${what}: not within ${withinMs} ms`);
   }
 
   async run(ms: number): Promise<void> {

@@ -6,10 +6,9 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { LeaderProgress } from '../../../src/raft/leader-progress.ts';
 import { QuorumMember } from '../../../src/raft/quorum-member.ts';
 import { RaftCore } from '../../../src/raft/raft-core.ts';
-import { forSeeds, overSeeds } from '../../simulation/seeds.ts';
+import { findViolation, forSeeds, overSeeds } from '../../simulation/seeds.ts';
 import { seeds } from '../../support/long.ts';
 import type { DiskLies } from './disk.ts';
-import { Violation } from './safety.ts';
 import { troubledWorld as world } from './troubled-world.ts';
 
 const SEEDS = seeds(25, 1025);
@@ -17,6 +16,7 @@ const SEEDS = seeds(25, 1025);
 const SEED_MS = 100;
 /** In so many seeds a mistake has to show. */
 const MUTATION_SEEDS = 5000;
+const TWO_LEADERS = /both lead epoch/;
 
 describe('the quorum, simulated', () => {
   it('keeps its guarantees with every seed', { ...forSeeds(SEEDS, SEED_MS), tags: 'both' }, async () => {
@@ -53,16 +53,8 @@ describe.skipIf(process.env.SEED !== undefined)('finds a quorum that breaks a ru
   let mend = () => {};
   afterEach(() => mend());
 
-  async function firstViolation(lies: DiskLies = {}): Promise<unknown> {
-    for (let seed = 1; seed <= MUTATION_SEEDS; seed++) {
-      try {
-        await world(seed, lies).run();
-      } catch (violation) {
-        return violation;
-      }
-    }
-    return undefined;
-  }
+  const find = (invariant: RegExp, lies: DiskLies = {}): Promise<string> =>
+    findViolation(MUTATION_SEEDS, (seed) => world(seed, lies).run(), invariant);
 
   /** Replaces a method until the test is over. */
   function mutate<T extends object, K extends keyof T>(prototype: T, name: K, change: (original: T[K]) => T[K]): void {
@@ -75,15 +67,15 @@ describe.skipIf(process.env.SEED !== undefined)('finds a quorum that breaks a ru
 
   it('votes twice in an epoch', forSeeds(MUTATION_SEEDS, SEED_MS), async () => {
     mutate(QuorumMember.prototype, 'vote', () => () => {});
-    expect(await firstViolation()).toBeInstanceOf(Violation);
+    await find(TWO_LEADERS);
   });
 
   it('answers before the quorum state is durable', forSeeds(MUTATION_SEEDS, SEED_MS), async () => {
-    expect(await firstViolation({ quorumState: true })).toBeInstanceOf(Violation);
+    await find(TWO_LEADERS, { quorumState: true });
   });
 
   it('acknowledges before the log is flushed', forSeeds(MUTATION_SEEDS, SEED_MS), async () => {
-    expect(await firstViolation({ flushes: true })).toBeInstanceOf(Violation);
+    await find(/without the committed batch/, { flushes: true });
   });
 
   it("commits an earlier epoch's records by counting replicas", forSeeds(MUTATION_SEEDS, SEED_MS), async () => {
@@ -96,11 +88,11 @@ describe.skipIf(process.env.SEED !== undefined)('finds a quorum that breaks a ru
           return original.apply(this, args);
         },
     );
-    expect(await firstViolation()).toBeInstanceOf(Violation);
+    await find(/commits up to a record of epoch/);
   });
 
   it('takes any log for a continuation of its own', forSeeds(MUTATION_SEEDS, SEED_MS), async () => {
     mutate(RaftCore.prototype, 'endOffsetForEpoch', () => (epoch) => ({ endOffset: Number.MAX_SAFE_INTEGER, epoch }));
-    expect(await firstViolation()).toBeInstanceOf(Violation);
+    await find(/committed at offset|two logs agree/);
   });
 });

@@ -84,10 +84,8 @@ export class Administrator {
       () => others.splice(world.count(0, others.length - 1), 1)[0]!,
     );
     const topics = [{ name, partitions: [{ partitionIndex, replicas }] }];
-    await world.whilePowerLasts(async () => {
-      world.tell(`${name}-${partitionIndex} moves to ${replicas}`);
-      await (await this.#client.any()).send(api.alterPartitionReassignments, { topics, timeoutMs: TIMEOUT_MS });
-    });
+    world.tell(`${name}-${partitionIndex} moves to ${replicas}`);
+    await (await this.#client.any()).send(api.alterPartitionReassignments, { topics, timeoutMs: TIMEOUT_MS });
   }
 
   async #elect(): Promise<void> {

@@ -4,6 +4,7 @@
  */
 import { describe, expect, it } from 'vitest';
 import { isLong, seeds } from '../../support/long.ts';
+import { catchBug } from '../planted-bug.ts';
 import { forSeeds, overSeeds } from '../seeds.ts';
 import { runFencedCoordinator } from './fenced-coordinator.ts';
 import { plantedBugs } from './planted-bugs.ts';
@@ -36,22 +37,7 @@ describe('a cluster on simulated machines', () => {
 });
 
 describe.skipIf(process.env.SEED !== undefined)('a cluster is found out if', { tags: 'long' }, () => {
-  it.each([
-    ['the high watermark is ahead of the in-sync replicas', runCluster, /of the in-sync replicas ends at/],
-    ['followers do not truncate their logs after an election', runCluster, /differs|not within/],
-    [
-      'records are acknowledged before they are replicated',
-      runCluster,
-      /lost write|lost copy|aborted read|torn transaction|not within/,
-    ],
-    ['an append straddles two leader epochs', runStraddlingAppend, /differs/],
-    ['a fenced coordinator writes markers', runFencedCoordinator, /the marker of a fenced coordinator/],
-  ] as const)('%s', forSeeds(PLANTED_SEEDS), async (name, run, violation) => {
-    const remove = plantedBugs[name]();
-    try {
-      await expect(overSeeds<unknown>(PLANTED_SEEDS, (seed) => run(seed))).rejects.toThrow(violation);
-    } finally {
-      remove();
-    }
+  it.each(Object.entries(plantedBugs))('%s', forSeeds(PLANTED_SEEDS), async (_, bug) => {
+    await catchBug(bug, PLANTED_SEEDS);
   });
 });

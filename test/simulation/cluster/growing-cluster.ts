@@ -20,7 +20,7 @@ import { Violation } from '../../raft/simulation/safety.ts';
 import * as api from '../../support/apis.ts';
 import { linesLogger } from '../../support/lines-logger.ts';
 import { CLIENT } from '../broker-cluster.ts';
-import { changesOf } from '../transactions/check-history.ts';
+import { changesOf, throwIfAny } from '../transactions/check-history.ts';
 import type { Read } from '../transactions/history.ts';
 import { Recorder } from '../transactions/recorder.ts';
 import { World } from '../world.ts';
@@ -234,11 +234,7 @@ export class GrowingCluster extends World {
       const reads = await this.finish(readAll());
       const written = recorder.transactions.filter(({ outcome }) => outcome === 'committed');
       if (written.length === 0) throw new Violation('nothing was acknowledged');
-      const [fault] = changesOf([], reads, recorder.transactions);
-      if (fault !== undefined) throw new Violation(fault);
-      const values = new Set(reads.flatMap(({ messages }) => messages.map(({ value }) => value)));
-      const lost = written.flatMap(({ writes }) => writes).find(({ value }) => !values.has(value));
-      if (lost !== undefined) throw new Violation(`lost write: ${lost.value}`);
+      throwIfAny(changesOf([], reads, recorder.transactions));
     };
   }
 

@@ -15,6 +15,8 @@ export interface OrdinaryClientsOptions {
   readonly recorder: Recorder;
   readonly topic: string;
   readonly partitions: readonly TopicPartition[];
+  /** Called with the last offset of each batch that was acknowledged with acks=all. */
+  readonly onAcknowledged?: (partition: string, offset: number) => void;
 }
 
 export class OrdinaryClients {
@@ -30,7 +32,7 @@ export class OrdinaryClients {
 
   /** Writes batches until `isOver`: those with acks=all again until they are acknowledged, the others once. */
   async write(name: string, acks: 1 | -1, isOver: () => boolean): Promise<void> {
-    const { world, recorder, topic, partitions } = this.#options;
+    const { world, recorder, topic, partitions, onAcknowledged } = this.#options;
     const producer = new Producer(world.newClient(CLIENT_PROPERTIES), { acks });
     for (let i = 0; !isOver(); i++) {
       const place = world.pick(partitions)!;
@@ -50,6 +52,7 @@ export class OrdinaryClients {
         const [outcome] =
           acks === 1 ? await producer.deliver(delivery, { acks }) : await producer.send(topic, messages);
         if (outcome!.error !== null) throw outcome!.error;
+        if (acks === -1) onAcknowledged?.(partitionName(place), outcome!.offset + messages.length - 1);
         return outcome!.offset;
       };
       await batch

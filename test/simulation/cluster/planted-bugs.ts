@@ -6,100 +6,111 @@ import { Follower } from '../../../src/replication/follower.ts';
 import { FollowerProgress } from '../../../src/replication/follower-progress.ts';
 import { Leader } from '../../../src/replication/leader.ts';
 import { Partition } from '../../../src/replication/partition.ts';
-
-/** Replaces a method, and returns a function that puts it back. */
-export function replace<T extends object, K extends keyof T>(
-  type: T,
-  name: K,
-  by: (original: T[K]) => T[K],
-): () => void {
-  const original = type[name];
-  type[name] = by(original);
-  return () => {
-    type[name] = original;
-  };
-}
+import { type PlantedBugs, replace } from '../planted-bug.ts';
+import { runFencedCoordinator } from './fenced-coordinator.ts';
+import { runCluster } from './run-cluster.ts';
+import { runStraddlingAppend } from './straddling-append.ts';
 
 export const plantedBugs = {
   /** The leader takes followers for having what it has. */
-  'the high watermark is ahead of the in-sync replicas': () =>
-    replace(
-      FollowerProgress.prototype,
-      'fetched',
-      (fetched) =>
-        function (this: FollowerProgress, fetch, nowMs) {
-          fetched.call(this, { ...fetch, fetchOffset: fetch.leaderEndOffset }, nowMs);
-        },
-    ),
-
-  'followers do not truncate their logs after an election': () => {
-    const restoreEpoch = replace(Partition.prototype, 'divergingEpoch', () => () => undefined);
-    const restoreRange = replace(Follower.prototype, 'outOfRange', () => async () => {});
-    return () => {
-      restoreRange();
-      restoreEpoch();
-    };
+  'the high watermark is ahead of the in-sync replicas': {
+    run: runCluster,
+    violation: /of the in-sync replicas ends at/,
+    plant: () =>
+      replace(
+        FollowerProgress.prototype,
+        'fetched',
+        (fetched) =>
+          function (this: FollowerProgress, fetch, nowMs) {
+            fetched.call(this, { ...fetch, fetchOffset: fetch.leaderEndOffset }, nowMs);
+          },
+      ),
   },
 
-  'records are acknowledged before they are replicated': () =>
-    replace(
-      Leader.prototype,
-      'whenCommitted',
-      (whenCommitted) =>
-        function (this: Leader, append) {
-          whenCommitted.call(this, {
-            endOffset: 0,
-            committed: () => append.committed(),
-            refused: (error) => append.refused(error),
-          });
-        },
-    ),
+  'followers do not truncate their logs after an election': {
+    run: runCluster,
+    violation: / differs: /,
+    plant: () => {
+      const restoreEpoch = replace(Partition.prototype, 'divergingEpoch', () => () => undefined);
+      const restoreRange = replace(Follower.prototype, 'outOfRange', () => async () => {});
+      return () => {
+        restoreRange();
+        restoreEpoch();
+      };
+    },
+  },
+
+  'records are acknowledged before they are replicated': {
+    run: runCluster,
+    violation: /early acknowledgement/,
+    plant: () =>
+      replace(
+        Leader.prototype,
+        'whenCommitted',
+        (whenCommitted) =>
+          function (this: Leader, append) {
+            whenCommitted.call(this, {
+              endOffset: 0,
+              committed: () => append.committed(),
+              refused: (error) => append.refused(error),
+            });
+          },
+      ),
+  },
 
   /** An append that waits in the log's queue is written as if it had been made in the current epoch. */
-  'an append straddles two leader epochs': () => {
-    const epochs = new WeakMap<Log, number>();
-    const restoreEpoch = replace(
-      Log.prototype,
-      'beginEpoch',
-      (beginEpoch) =>
-        function (this: Log, epoch, ...rest) {
-          epochs.set(this, Math.max(epochs.get(this) ?? 0, epoch));
-          beginEpoch.call(this, epoch, ...rest);
-        },
-    );
-    const restoreAppend = replace(
-      Log.prototype,
-      'startAppend',
-      (startAppend) =>
-        function (this: Log, records, options, listener) {
-          const epochOf = (): number => epochs.get(this) ?? options.leaderEpoch;
-          const restamped = {
-            ...options,
-            get leaderEpoch(): number {
-              return epochOf();
-            },
-          };
-          startAppend.call(this, records, restamped, listener);
-        },
-    );
-    return () => {
-      restoreAppend();
-      restoreEpoch();
-    };
+  'an append straddles two leader epochs': {
+    run: runStraddlingAppend,
+    violation: / differs: /,
+    plant: () => {
+      const epochs = new WeakMap<Log, number>();
+      const restoreEpoch = replace(
+        Log.prototype,
+        'beginEpoch',
+        (beginEpoch) =>
+          function (this: Log, epoch, ...rest) {
+            epochs.set(this, Math.max(epochs.get(this) ?? 0, epoch));
+            beginEpoch.call(this, epoch, ...rest);
+          },
+      );
+      const restoreAppend = replace(
+        Log.prototype,
+        'startAppend',
+        (startAppend) =>
+          function (this: Log, records, options, listener) {
+            const epochOf = (): number => epochs.get(this) ?? options.leaderEpoch;
+            const restamped = {
+              ...options,
+              get leaderEpoch(): number {
+                return epochOf();
+              },
+            };
+            startAppend.call(this, records, restamped, listener);
+          },
+      );
+      return () => {
+        restoreAppend();
+        restoreEpoch();
+      };
+    },
   },
 
-  'a fenced coordinator writes markers': () =>
-    replace(
-      ProducerState.prototype,
-      'check',
-      (check) =>
-        function (this: ProducerState, ...args) {
-          try {
-            return check.apply(this, args);
-          } catch (failure) {
-            if (failure instanceof KafkaError && failure.error === 'TRANSACTION_COORDINATOR_FENCED') return undefined;
-            throw failure;
-          }
-        },
-    ),
-} as const satisfies Readonly<Record<string, () => () => void>>;
+  'a fenced coordinator writes markers': {
+    run: runFencedCoordinator,
+    violation: /the marker of a fenced coordinator/,
+    plant: () =>
+      replace(
+        ProducerState.prototype,
+        'check',
+        (check) =>
+          function (this: ProducerState, ...args) {
+            try {
+              return check.apply(this, args);
+            } catch (failure) {
+              if (failure instanceof KafkaError && failure.error === 'TRANSACTION_COORDINATOR_FENCED') return undefined;
+              throw failure;
+            }
+          },
+      ),
+  },
+} satisfies PlantedBugs;

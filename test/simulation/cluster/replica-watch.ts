@@ -1,6 +1,7 @@
 /** What must hold on the brokers while they run, and of their files in the end. */
 import { basename } from 'node:path';
-import { batches } from '../../../protocol/records/batch.ts';
+import { KafkaError } from '../../../protocol/errors.ts';
+import { type BatchView, batches } from '../../../protocol/records/batch.ts';
 import type { MemoryFileSystem } from '../../../src/platform/files/memory-file-system.ts';
 import type { Partition } from '../../../src/replication/partition.ts';
 import { Violation } from '../../raft/simulation/safety.ts';
@@ -16,22 +17,12 @@ export class ReplicaWatch {
     this.#nodes = nodes;
   }
 
-  /** @param fail called with a `Violation` */
-  follow(node: Node, fail: (violation: unknown) => void): void {
-    node.broker.replicas.onPartitionChange((partition) => {
-      try {
-        if (partition.isLeader) this.#check(node, partition);
-      } catch (violation) {
-        fail(violation);
-      }
-    });
-  }
-
   get elections(): number {
     return this.#leaders.size;
   }
 
-  #check({ id }: Node, partition: Partition): void {
+  /** Call it whenever a leader's partition changes. Throws a `Violation`. */
+  check({ id }: Node, partition: Partition): void {
     const { name, topicId, leaderEpoch, log } = partition;
     const key = `${topicId} ${name} ${leaderEpoch}`;
     const known = this.#leaders.get(key) ?? id;
@@ -66,6 +57,41 @@ export function bytesOf({ startup }: MemoryFileSystem, partition: string): Buffe
       .sort()
       .map((name) => startup.readFile(`${directory}/${name}`)!),
   );
+}
+
+/** The batches before the first damaged one. A log that was not recovered after a power failure may have a torn tail. */
+export function intactBatches(disk: MemoryFileSystem, partition: string): BatchView[] {
+  const found: BatchView[] = [];
+  try {
+    for (const batch of batches(bytesOf(disk, partition) ?? Buffer.alloc(0))) {
+      if (!batch.isValid()) break;
+      found.push(batch);
+    }
+  } catch (failure) {
+    if (!(failure instanceof KafkaError)) throw failure;
+  }
+  return found;
+}
+
+/** Once followers have had time to truncate, their logs are prefixes of the leader's, even if they are not in sync. */
+export function checkFollowers(nodes: readonly Node[]): void {
+  for (const leader of nodes) {
+    for (const { name, isLeader, log } of leader.broker.replicas.all()) {
+      if (!isLeader) continue;
+      const expected = intactBatches(leader.machine.disk, name);
+      for (const follower of nodes) {
+        const stray = intactBatches(follower.machine.disk, name).find(
+          (batch) =>
+            batch.baseOffset >= log.localStartOffset && !expected.some((each) => each.bytes().equals(batch.bytes())),
+        );
+        if (stray === undefined) continue;
+        throw new Violation(
+          `${name} differs: broker ${follower.id} has offset ${stray.baseOffset} of epoch ${stray.partitionLeaderEpoch}, ` +
+            `and leader ${leader.id} does not`,
+        );
+      }
+    }
+  }
 }
 
 /** Each broker has the partitions that the metadata gives it, no others, and in-sync replicas have the same records. */

@@ -1,15 +1,25 @@
 /** The history of a cluster that balances itself: brokers join, a node crashes during the moves, and one is lost for good. */
 import { ClusterHistory } from '../../../src/broker/balancing/cluster-history.ts';
 import { Violation } from '../../raft/simulation/safety.ts';
+import { type PlantedBugs, replace } from '../planted-bug.ts';
+import { Timeout } from '../world.ts';
 import { PATIENCE_MS, threeNodes } from './growing-cluster.ts';
-import { plantedBugs, replace } from './planted-bugs.ts';
+import { plantedBugs } from './planted-bugs.ts';
 
 /** Mistakes that `runBalancing` must find. */
 export const plantedBalancingBugs = {
-  'a new replica is in sync before it has the records':
-    plantedBugs['the high watermark is ahead of the in-sync replicas'],
-  'a lost broker is not replaced': () => replace(ClusterHistory.prototype, 'downMs', () => () => new Map()),
-} as const;
+  'a new replica is in sync before it has the records': {
+    run: runBalancing,
+    violation: /lost write/,
+    plant: plantedBugs['the high watermark is ahead of the in-sync replicas'].plant,
+  },
+
+  'a lost broker is not replaced': {
+    run: runBalancing,
+    violation: /the lost broker \d still has replicas/,
+    plant: () => replace(ClusterHistory.prototype, 'downMs', () => () => new Map()),
+  },
+} satisfies PlantedBugs;
 
 /** Throws a `Violation`. */
 export async function runBalancing(seed: number): Promise<void> {
@@ -36,13 +46,18 @@ export async function runBalancing(seed: number): Promise<void> {
   await world.until('moves begin', () => world.isMoving || world.replicasOn(5) > 0, PATIENCE_MS);
   await world.run(world.between([0, 500]));
   const crashed = victim(ids);
-  world.crash(world.machine(crashed), false);
+  world.crash(world.machine(crashed));
   await world.serves(...ids);
   await world.evenOn(...ids);
 
   const lost = victim(ids);
   world.tell(`node${lost} is lost`);
   world.machine(lost).losePower();
+  await world
+    .until('its replicas move', () => world.replicasOn(lost) === 0, PATIENCE_MS)
+    .catch((failure) => {
+      throw failure instanceof Timeout ? new Violation(`the lost broker ${lost} still has replicas`) : failure;
+    });
   await world.evenOn(...ids.filter((id) => id !== lost));
   // Only a running broker takes changes of its own configs.
   const leftovers = (): string[] => world.leftovers.filter((each) => !each.startsWith(`4:${lost} `));

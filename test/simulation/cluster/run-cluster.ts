@@ -3,6 +3,7 @@
  * and the cluster must become whole, with all that it promised.
  */
 import { isDeepStrictEqual } from 'node:util';
+import { KafkaError } from '../../../protocol/errors.ts';
 import { alterConfigs, ConfigOperation, ConfigResourceType } from '../../../src/client/configs.ts';
 import {
   type Isolation,
@@ -16,13 +17,15 @@ import type { MetadataImage } from '../../../src/metadata/image/image.ts';
 import type { MemoryFileSystem } from '../../../src/platform/files/memory-file-system.ts';
 import { Violation } from '../../raft/simulation/safety.ts';
 import { BrokerCluster, imageOf, type Node } from '../broker-cluster.ts';
-import { changesOf, faultsOf } from '../transactions/check-history.ts';
+import { changesOf, faultsOf, throwIfAny, within } from '../transactions/check-history.ts';
 import type { Outcome, Read } from '../transactions/history.ts';
 import { Recorder } from '../transactions/recorder.ts';
 import { CLIENT_PROPERTIES, LATEST_MS, TransactionClients } from '../transactions/transaction-clients.ts';
+import { Timeout } from '../world.ts';
 import { Administrator } from './administrator.ts';
+import type { Loss, LossWatch } from './loss-watch.ts';
 import { OrdinaryClients } from './ordinary-clients.ts';
-import { checkDisks, ReplicaWatch } from './replica-watch.ts';
+import { checkDisks, checkFollowers } from './replica-watch.ts';
 import { MIN_ISR, TroubledCluster } from './troubled-cluster.ts';
 
 const REPLICAS = 3;
@@ -59,6 +62,7 @@ export interface ClusterRun {
   readonly outcomes: Readonly<Record<Outcome, number>>;
   /** Leader epochs of all partitions. */
   readonly elections: number;
+  readonly excusedLosses: readonly Loss[];
 }
 
 /** Another kind of cluster for the same history. */
@@ -80,17 +84,15 @@ const PLAIN: Variant = { settings: SETTINGS };
 
 class WatchedCluster extends TroubledCluster {
   variant = PLAIN;
-  readonly replicas = new ReplicaWatch(() => this.nodes);
 
   protected override nodeServes(node: Node): void {
     super.nodeServes(node);
-    this.replicas.follow(node, (violation) => this.fail(violation));
     this.variant.watch?.(this, node);
   }
 }
 
 /** No history has this seed. With the same one, a broker could draw the incarnation id of its earlier run again. */
-const PREPARING_SEED = 2 ** 30;
+export const PREPARING_SEED = 2 ** 30;
 /** The disks of clusters that have the topics already, by their sizes and settings. */
 const prepared = new Map<string, ReadonlyMap<number, MemoryFileSystem>>();
 
@@ -143,7 +145,10 @@ export async function runCluster(seed: number, troubleMs = TROUBLE_MS, variant =
 
   const recorder = new Recorder();
   const transactional = new TransactionClients({ world, recorder, written: orders, copyTopic: COPIES });
-  const ordinary = new OrdinaryClients({ world, recorder, topic: ORDERS, partitions: orders });
+  const ordinary = new OrdinaryClients({
+    ...{ world, recorder, topic: ORDERS, partitions: orders },
+    onAcknowledged: (partition, offset) => world.losses.checkAcknowledged(partition, offset),
+  });
   const admin = new Administrator(world, {
     ...{ client: world.newClient(CLIENT_PROPERTIES), brokerIds: ids },
     ...{ partitions: [...orders, ...copies], replicas: REPLICAS },
@@ -156,10 +161,18 @@ export async function runCluster(seed: number, troubleMs = TROUBLE_MS, variant =
     ordinary.write('plain', 1, () => isCalm),
     admin.work(() => isCalm),
   ]);
+  /** Readers start again when their offset is gone. A loss must explain that in the end. */
+  const outOfRange: KafkaError[] = [];
+  const restarting = (read: () => Promise<void>): Promise<void> =>
+    read().catch((failure) => {
+      if (!(failure instanceof KafkaError && failure.error === 'OFFSET_OUT_OF_RANGE')) throw failure;
+      outOfRange.push(failure);
+      return restarting(read);
+    });
   const reading = Promise.all([
-    transactional.read('reader', () => isOver),
+    restarting(() => transactional.read('reader', () => isOver)),
     transactional.copy('copier', () => isOver),
-    ordinary.read('uncommitted reader', () => isOver),
+    restarting(() => ordinary.read('uncommitted reader', () => isOver)),
     ordinary.consume('group', () => isOver),
   ]).catch((failure) => world.fail(failure));
   world.repeat([100, 1500], () => {
@@ -173,35 +186,51 @@ export async function runCluster(seed: number, troubleMs = TROUBLE_MS, variant =
   world.store.heal();
   const isWhole = (): boolean => world.allKnow(ids) && incomplete(world).length === 0;
   await world.until('all partitions have their leaders and replicas', isWhole, CALM_MS).catch((failure) => {
+    if (!(failure instanceof Timeout)) throw failure;
+    checkFollowers(world.nodes);
     throw new Violation(`${failure.message}: ${incomplete(world).join('; ')}`);
   });
   await world.settled('all writers end', writing, CALM_MS);
   await world.run(LATEST_MS);
-  const last = transactional.writeLast('writer', CALM_MS);
-  await world.settled('the transactional id can be used again', last, CALM_MS);
+  const { losses } = world;
+  const { transactions } = recorder;
+  // Before anything waits for transactions: those hang after a loss, and a timeout would hide its cause.
+  const written = await readAll(world, recorder, 'read_uncommitted', orders);
+  const ofOrders = within(orders.map(partitionName), { transactions, reads: [], finalReads: [], copiedPartitions: [] });
+  throwIfAny(changesOf([], written, ofOrders.transactions, losses.lostRecords));
 
-  const client = world.newClient();
-  const ends = await world.finish(listOffsets(client, orders, LATEST));
+  const { intact, copied } = unaffectedBy(losses);
+  if (intact.length > 0) {
+    const last = transactional.writeLast('writer', CALM_MS);
+    await world.settled('the transactional id can be used again', last, CALM_MS);
+  }
+  await transactional.checkStable(
+    orders.filter((each) => intact.includes(each)),
+    CALM_MS,
+  );
+  const ends = await world.finish(listOffsets(world.newClient(), copied, LATEST));
   await world.until('everything is copied', () => transactional.hasCopied(ends), CALM_MS);
-  const uncommitted = await readAll(world, recorder, 'read_uncommitted');
+  const consumable = await readAll(world, recorder, 'read_uncommitted', orders);
   const isConsumed = (): boolean =>
-    uncommitted.every(
-      ({ partition, messages }) =>
-        partition.startsWith(COPIES) || messages.every(({ offset }) => ordinary.consumed.has(`${partition}:${offset}`)),
+    consumable.every(({ partition, messages }) =>
+      messages.every(({ offset }) => ordinary.consumed.has(`${partition}:${offset}`) || losses.took(partition, offset)),
     );
   await world.until('the group has read everything', isConsumed, CALM_MS);
   isOver = true;
   await world.settled('readers and copiers end', reading, CALM_MS);
   await variant.settle?.(world);
-  const finalReads = await readAll(world, recorder, 'read_committed');
+  const uncommitted = await readAll(world, recorder, 'read_uncommitted', [...orders, ...copies]);
+  const finalReads = await readAll(world, recorder, 'read_committed', intact);
 
-  const { transactions } = recorder;
-  const copiedPartitions = orders.map(partitionName);
-  const [fault] = [
-    ...changesOf(ordinary.reads, uncommitted, transactions),
-    ...faultsOf({ transactions, reads: transactional.reads, finalReads, copiedPartitions }),
-  ];
-  if (fault !== undefined) throw new Violation(fault);
+  const history = { transactions, reads: transactional.reads, finalReads, copiedPartitions: copied.map(partitionName) };
+  throwIfAny([
+    ...changesOf(ordinary.reads, uncommitted, transactions, losses.lostRecords),
+    ...faultsOf(within(intact.map(partitionName), history)),
+    ...outOfRange.flatMap(({ message }) => {
+      const [, partition, offset] = /^(\S+) has no offset (\d+)/.exec(message) ?? [];
+      return losses.took(partition!, Number(offset) - 1) ? [] : [`lost offset: ${message}`];
+    }),
+  ]);
   await world
     .until('all replicas have the same end', () => differentEnds(world).length === 0, CALM_MS)
     .catch((failure) => {
@@ -215,7 +244,21 @@ export async function runCluster(seed: number, troubleMs = TROUBLE_MS, variant =
   }
   const outcomes = { committed: 0, aborted: 0, unknown: 0 };
   for (const { outcome } of transactions) outcomes[outcome]++;
-  return { digest: world.digest, outcomes, elections: world.replicas.elections };
+  return { digest: world.digest, outcomes, elections: world.replicas.elections, excusedLosses: losses.excused };
+}
+
+/**
+ * Where transactions must still keep their guarantees. A lost marker or coordinator record leaves a transaction open, or lets
+ * the next one decide it. A copier that has lost its input, output or offsets skips or repeats messages.
+ */
+function unaffectedBy(losses: LossWatch): { intact: TopicPartition[]; copied: TopicPartition[] } {
+  const hasLost = (topic: string): boolean => losses.excused.some(({ partition }) => partition.startsWith(`${topic}-`));
+  const isIntact = (each: TopicPartition): boolean =>
+    !losses.took(partitionName(each)) && !hasLost('__transaction_state');
+  return {
+    intact: [...orders, ...copies].filter(isIntact),
+    copied: orders.filter((each, i) => isIntact(each) && isIntact(copies[i]!) && !hasLost('__consumer_offsets')),
+  };
 }
 
 /** Partitions without a leader, with replicas that are not in sync, or whose reassignment is not over, as nodes see them. */
@@ -258,9 +301,13 @@ export function differentEnds(world: BrokerCluster): string[] {
   return [...ends].flatMap(([name, offsets]) => (new Set(offsets).size > 1 ? [`${name}: ${offsets}`] : []));
 }
 
-/** Reads all partitions from their first to their last offsets. */
-async function readAll(world: BrokerCluster, recorder: Recorder, isolation: Isolation): Promise<Read[]> {
-  const partitions: TopicPartition[] = [...orders, ...copies];
+/** Reads partitions from their first to their last offsets. */
+async function readAll(
+  world: BrokerCluster,
+  recorder: Recorder,
+  isolation: Isolation,
+  partitions: readonly TopicPartition[],
+): Promise<Read[]> {
   const client = world.newClient();
   const reads: Read[] = [];
   const reader = new PartitionReader(client, { isolation });

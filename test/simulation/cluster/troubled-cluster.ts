@@ -1,57 +1,43 @@
 /**
- * A cluster in which much goes wrong, several things at once, but nothing that Kafka does not promise to survive. Data that
- * was not flushed survives a power failure only on other replicas, so at any time each partition keeps an eligible leader
- * that has run since it got its records (KIP-966).
+ * A cluster in which much goes wrong, several things at once. No fault depends on the state of the partitions: the checker
+ * decides whether a loss was unavoidable (ADR 0067).
  */
-import type { PartitionRegistration } from '../../../src/metadata/image/image.ts';
 import type { SimulatedMachine } from '../../../src/platform/simulation/simulated-machine.ts';
-import { BrokerCluster, imageOf, type Node } from '../broker-cluster.ts';
+import type { Partition } from '../../../src/replication/partition.ts';
+import { BrokerCluster, type Node } from '../broker-cluster.ts';
+import { LossWatch } from './loss-watch.ts';
+import { ReplicaWatch } from './replica-watch.ts';
 
 /** `min.insync.replicas` of these clusters. */
 export const MIN_ISR = 2;
 
 export class TroubledCluster extends BrokerCluster {
-  /** Machines that lost power, until they are in sync again. */
-  readonly #amnesic = new Set<SimulatedMachine>();
+  readonly replicas = new ReplicaWatch(() => this.nodes);
+  readonly losses = new LossWatch();
   /** Ends the faults of disks. */
   readonly #diskRepairs = new Map<SimulatedMachine, () => void>();
   /** Machines whose disk was full since they last served. */
   readonly #refusedWrites = new Set<SimulatedMachine>();
-  /** Work during which no machine loses power. */
-  #protected = 0;
 
   /** One more thing goes wrong, for a while. */
   override trouble(): void {
-    const node = this.pick(this.nodes);
-    if (node === undefined) return;
-    const { machine } = node;
+    // Machines that are starting or shutting down can fail, too.
+    const machine = this.pick(this.machines.filter(({ isRunning }) => isRunning));
+    if (machine === undefined) return;
+    const node = this.nodes.find((each) => each.machine === machine);
     const dice = this.random.float();
     if (dice < 0.3) this.crash(machine);
     else if (dice < 0.35) for (const each of this.machines) this.crash(each, false);
-    else if (dice < 0.5) this.restart(node);
+    else if (dice < 0.36) for (const each of this.machines) this.crash(each);
+    else if (dice < 0.51 && node !== undefined) this.restart(node);
     else if (dice < 0.75) this.#troubleNetwork(machine);
     else if (dice < 0.9) this.#slowDown(machine);
     else this.#fillDisk(machine);
   }
 
   override crash(machine: SimulatedMachine, losesPower = this.chance(0.5)): void {
-    if (!this.#mayCrash(machine, losesPower)) return;
-    if (losesPower) this.#amnesic.add(machine);
-    super.crash(machine, losesPower);
-  }
-
-  /**
-   * Runs `work`, which removes replicas, unless a machine has lost power and is not in sync yet. Otherwise all remaining
-   * replicas could have lost their data. A new controller, like Kafka's, considers every broker alive until its session ends.
-   */
-  async whilePowerLasts(work: () => Promise<void>): Promise<void> {
-    if (this.#hasAmnesic()) return;
-    this.#protected++;
-    await work().finally(() => this.#protected--);
-  }
-
-  override restart(node: Node): void {
-    if (this.#mayCrash(node.machine, false)) super.restart(node);
+    if (losesPower && machine.isRunning) this.losses.losePower(machine, () => super.crash(machine, true));
+    else super.crash(machine, losesPower);
   }
 
   override calm(): void {
@@ -72,46 +58,19 @@ export class TroubledCluster extends BrokerCluster {
     });
   }
 
-  protected override nodeServes({ machine }: Node): void {
+  protected override nodeServes(node: Node): void {
+    const { machine, broker } = node;
     if (!this.#diskRepairs.has(machine)) this.#refusedWrites.delete(machine);
-  }
-
-  /**
-   * Records of a killed process stay on its disk. They are in danger only if a replica that lost power could be taken for
-   * the one that knows most.
-   */
-  #mayCrash(machine: SimulatedMachine, losesPower: boolean): boolean {
-    const nodes = new Map(this.nodes.map((node) => [node.machine, node]));
-    // While no node serves, the replicas that would be left are not known.
-    if (losesPower && (this.#protected > 0 || nodes.size === 0)) return false;
-    if (!losesPower && !this.#hasAmnesic()) return true;
-    nodes.delete(machine);
-    // A broker with a full disk ends, too, as soon as it writes.
-    for (const each of this.#refusedWrites) nodes.delete(each);
-    const left = new Set(Array.from(nodes.values(), ({ id }) => id));
-    // A replica that is fenced stays eligible only if fewer than the minimum remain in sync, alive or not.
-    return this.#partitions().every(
-      ({ isr, elr }) =>
-        [...isr, ...elr].some((id) => left.has(id)) && isr.filter((id) => !left.has(id)).length < MIN_ISR,
-    );
-  }
-
-  /** Whether a machine that lost power is not in sync yet. */
-  #hasAmnesic(): boolean {
-    const partitions = this.#partitions();
-    const nodes = new Map(this.nodes.map(({ machine, id }) => [machine, id]));
-    for (const machine of this.#amnesic) {
-      const id = nodes.get(machine);
-      const isInSync = partitions.every(({ replicas, isr }) => !replicas.includes(id!) || isr.includes(id!));
-      if (id !== undefined && isInSync) this.#amnesic.delete(machine);
-    }
-    return this.#amnesic.size > 0;
-  }
-
-  /** As the node sees them that knows most. */
-  #partitions(): PartitionRegistration[] {
-    const [newest] = this.nodes.map(imageOf).sort((a, b) => b.offset - a.offset);
-    return [...(newest?.topicsByName.values() ?? [])].flatMap((topic) => [...topic.partitions.values()]);
+    const check = (partition: Partition): void => {
+      try {
+        this.losses.check(node, partition);
+        if (partition.isLeader) this.replicas.check(node, partition);
+      } catch (violation) {
+        this.fail(violation);
+      }
+    };
+    for (const partition of broker.replicas.all()) check(partition);
+    broker.replicas.onPartitionChange(check);
   }
 
   #troubleNetwork(machine: SimulatedMachine): void {
@@ -148,7 +107,6 @@ export class TroubledCluster extends BrokerCluster {
   }
 
   #fillDisk(machine: SimulatedMachine): void {
-    if (!this.#mayCrash(machine, false)) return;
     this.tell(`the disk of ${machine.name} is full`);
     this.#refusedWrites.add(machine);
     this.#repairLater(machine, machine.disk.inject({ operation: 'write', code: 'ENOSPC' }));

@@ -26,6 +26,16 @@ export interface DeadLetter {
   readonly deliveryCount: number;
 }
 
+/** What last-known-leader elections have discarded. Records are given as `partition:offset`. */
+export interface Excuses {
+  /** The record is gone, and another one may have its offset. */
+  isLost(record: string): boolean;
+  /** The stored state that marked the record as finished is gone. */
+  hasLostState(record: string, confirmedMs: number): boolean;
+}
+
+const NO_EXCUSES: Excuses = { isLost: () => false, hasLostState: () => false };
+
 export class ShareHistory {
   /** The values of the records whose producer got an acknowledgement. */
   readonly produced = new Map<string, string>();
@@ -36,11 +46,13 @@ export class ShareHistory {
   }
 
   /** Throws a `Violation`. Call it when the group has nothing left to do. */
-  check(deadLetters: readonly DeadLetter[], deliveryCountLimit: number): void {
-    for (const holds of this.holds.values()) {
-      for (const one of holds) for (const other of holds) if (one !== other) checkPair(one, other);
+  check(deadLetters: readonly DeadLetter[], deliveryCountLimit: number, excuses = NO_EXCUSES): void {
+    for (const [record, holds] of this.holds) {
+      if (excuses.isLost(record)) continue;
+      for (const one of holds) for (const other of holds) if (one !== other) checkPair(one, other, excuses);
     }
     for (const { record, value, deliveryCount } of deadLetters) {
+      if (excuses.isLost(record)) continue;
       const wasRejected = this.holds.get(record)?.some(({ ending }) => ending === 'reject');
       if (!wasRejected && deliveryCount < deliveryCountLimit) throw new Violation(`${record} is dead without a reason`);
       if (value !== (this.produced.get(record) ?? value))
@@ -48,6 +60,7 @@ export class ShareHistory {
     }
     const dead = new Set(deadLetters.map(({ record }) => record));
     for (const [record, value] of this.produced) {
+      if (excuses.isLost(record)) continue;
       const holds = this.holds.get(record) ?? [];
       const wrong = holds.find((hold) => hold.value !== value);
       if (wrong !== undefined) throw new Violation(`${record} is ${value}, but ${wrong.worker} got ${wrong.value}`);
@@ -58,9 +71,14 @@ export class ShareHistory {
 }
 
 /** As in Kafka, locks end with their leader, and a leader that is cut off does not know that it was replaced. */
-function checkPair(one: Hold, other: Hold): void {
+function checkPair(one: Hold, other: Hold, excuses: Excuses): void {
   const { record, confirmed } = one;
-  if (confirmed !== undefined && other.askedMs > confirmed.atMs && other.leaderEpoch >= confirmed.leaderEpoch) {
+  if (
+    confirmed !== undefined &&
+    other.askedMs > confirmed.atMs &&
+    other.leaderEpoch >= confirmed.leaderEpoch &&
+    !excuses.hasLostState(record, confirmed.atMs)
+  ) {
     throw new Violation(
       `${record} was delivered again at ${other.receivedMs}, after its confirmation at ${confirmed.atMs}`,
     );

@@ -1,28 +1,41 @@
 /** Mistakes that share partitions could have. The simulation must find each. */
 import { ClusterPersister } from '../../../src/coordinator/share/cluster-persister.ts';
 import { SharePartition } from '../../../src/share/share-partition.ts';
-import { replace } from '../cluster/planted-bugs.ts';
+import { type PlantedBugs, replace } from '../planted-bug.ts';
+import { runShareGroup } from './run-share-group.ts';
 
 export const plantedShareBugs = {
-  'the state is not persisted before the answer': () =>
-    replace(
-      ClusterPersister.prototype,
-      'write',
-      (write) =>
-        async function (this: ClusterPersister, ...args) {
-          write.apply(this, args).catch(() => {});
-        },
-    ),
+  'the state is not persisted before the answer': {
+    run: runShareGroup,
+    violation: /was delivered again/,
+    plant: () =>
+      replace(
+        ClusterPersister.prototype,
+        'write',
+        (write) =>
+          async function (this: ClusterPersister, ...args) {
+            write.apply(this, args).catch(() => {});
+          },
+      ),
+  },
 
-  'a lock never expires': () => replace(SharePartition.prototype, 'expire', () => () => {}),
+  'a lock never expires': {
+    run: runShareGroup,
+    violation: /the lock on \S+ does not expire/,
+    plant: () => replace(SharePartition.prototype, 'expire', () => () => {}),
+  },
 
-  'the end of a session releases the records of all members': () =>
-    replace(
-      SharePartition.prototype,
-      'release',
-      (release) =>
-        function (this: SharePartition, _memberId, hasFailed) {
-          for (const { memberId } of this.window.runs) if (memberId !== '') release.call(this, memberId, hasFailed);
-        },
-    ),
-} as const satisfies Readonly<Record<string, () => () => void>>;
+  'the end of a session releases the records of all members': {
+    run: runShareGroup,
+    violation: /at the same time/,
+    plant: () =>
+      replace(
+        SharePartition.prototype,
+        'release',
+        (release) =>
+          function (this: SharePartition, _memberId, hasFailed) {
+            for (const { memberId } of this.window.runs) if (memberId !== '') release.call(this, memberId, hasFailed);
+          },
+      ),
+  },
+} satisfies PlantedBugs;

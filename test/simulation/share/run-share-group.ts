@@ -2,6 +2,7 @@
  * The history of a share group: a producer and workers use a cluster while machines, disks and links fail. Then everything
  * works again, except for one worker that freezes, and the group must finish every record.
  */
+import { type RecordHeader, records } from '../../../protocol/records/batch.ts';
 import type { Cluster } from '../../../src/client/cluster.ts';
 import { alterConfigs, ConfigOperation, ConfigResourceType } from '../../../src/client/configs.ts';
 import { throwIfFailed } from '../../../src/client/errors.ts';
@@ -12,9 +13,12 @@ import { Violation } from '../../raft/simulation/safety.ts';
 import * as api from '../../support/apis.ts';
 import { INITIALIZE_STATE, READ_SUMMARY } from '../../support/share-member.ts';
 import { BrokerCluster } from '../broker-cluster.ts';
-import { SETTINGS as CLUSTER_SETTINGS, incomplete } from '../cluster/run-cluster.ts';
+import type { Loss } from '../cluster/loss-watch.ts';
+import { SETTINGS as CLUSTER_SETTINGS, incomplete, PREPARING_SEED } from '../cluster/run-cluster.ts';
 import { MIN_ISR, TroubledCluster } from '../cluster/troubled-cluster.ts';
 import { CLIENT_PROPERTIES } from '../transactions/transaction-clients.ts';
+import { Timeout } from '../world.ts';
+import { excusesOf } from './excuses.ts';
 import { type DeadLetter, ShareHistory } from './history.ts';
 import { LOCK_MS, PARTITIONS, TOPIC, Worker } from './worker.ts';
 
@@ -51,6 +55,7 @@ export interface ShareGroupRun {
   readonly records: number;
   readonly deliveries: number;
   readonly deadLetters: number;
+  readonly excusedLosses: readonly Loss[];
 }
 
 let prepared: { readonly topicId: string; readonly disks: ReadonlyMap<number, MemoryFileSystem> } | undefined;
@@ -90,7 +95,7 @@ export async function runShareGroup(seed: number, troubleMs = TROUBLE_MS): Promi
   await world.until('the cluster is whole', () => world.allKnow(IDS) && incomplete(world).length === 0, CALM_MS);
   await world.settled('the producer ends', writing, CALM_MS);
   // It waits first, so that it gets some of the last records.
-  const freezing = new Worker('frozen', options).freeze(0).catch(() => {});
+  const freezing = new Worker('frozen', options).freeze(0).catch((): string[] => []);
   await world.run(10);
   await world.settled(
     'the last records are written',
@@ -99,27 +104,54 @@ export async function runShareGroup(seed: number, troubleMs = TROUBLE_MS): Promi
   );
 
   const client = world.newClient(CLIENT_PROPERTIES);
+  let unfinished: string | undefined;
   const finishing = async (): Promise<void> => {
-    while (!(await isFinished(world, client, groupId, topicId).catch(() => false))) await world.sleep(300);
+    for (; ; await world.sleep(300)) {
+      unfinished = await firstUnfinished(world, client, groupId, topicId).catch((failure) => `${failure}`);
+      if (unfinished === undefined) return;
+    }
   };
-  await world.settled('the group finishes all records', finishing(), CALM_MS);
+  await world.settled('the group finishes all records', finishing(), CALM_MS).catch(async (failure) => {
+    if (!(failure instanceof Timeout)) throw failure;
+    const isFrozen = (await freezing).includes(unfinished!);
+    throw new Violation(isFrozen ? `the lock on ${unfinished} does not expire` : `${failure.message}: ${unfinished}`);
+  });
   isOver = true;
   const deadLetters = await world.finish(client.retrying(() => readDeadLetters(client)));
-  history.check(deadLetters, limit);
+  const lostLetters = world.losses.excused
+    .flatMap(({ partition, batches: lost }) => (partition === `${DEAD_LETTERS}-0` ? lost : []))
+    .flatMap((batch) => Array.from(records(batch), deadLetterOf));
+  history.check([...deadLetters, ...lostLetters], limit, excusesOf(world));
   const deliveries = [...history.holds.values()].flat().length;
-  return { digest: world.digest, records: history.produced.size, deliveries, deadLetters: deadLetters.length };
+  return {
+    digest: world.digest,
+    records: history.produced.size,
+    deliveries,
+    deadLetters: deadLetters.length,
+    excusedLosses: world.losses.excused,
+  };
 }
 
-/** Whether the stored state says that the group has no lag. */
-async function isFinished(world: BrokerCluster, client: Cluster, groupId: string, topicId: string): Promise<boolean> {
+/** The first record of a partition that still has lag according to the stored state, as `partition:offset`. */
+async function firstUnfinished(
+  world: TroubledCluster,
+  client: Cluster,
+  groupId: string,
+  topicId: string,
+): Promise<string | undefined> {
   for (const partition of PARTITIONS) {
     const link = await coordinatorOf(client, groupId, topicId, partition);
     const { results } = await link.send(READ_SUMMARY, { groupId, topics: [{ topicId, partitions: [{ partition }] }] });
     const { errorCode, startOffset, deliveryCompleteCount } = results[0]!.partitions[0]!;
     const ends = world.nodes.map(({ broker }) => broker.replicas.find(TOPIC, partition)!.log.logEndOffset);
-    if (errorCode !== 0 || ends.some((end) => end !== startOffset + deliveryCompleteCount)) return false;
+    throwIfFailed({ errorCode }, 'ReadShareGroupStateSummary');
+    const finished = startOffset + deliveryCompleteCount;
+    // The group may have finished records that were lost afterwards.
+    const isFinished = (end: number): boolean =>
+      end === finished || (end < finished && world.losses.took(`${TOPIC}-${partition}`, end));
+    if (!ends.every(isFinished)) return `${partition}:${startOffset}`;
   }
-  return true;
+  return undefined;
 }
 
 async function coordinatorOf(client: Cluster, groupId: string, topicId: string, partition: number) {
@@ -135,19 +167,27 @@ async function readDeadLetters(client: Cluster): Promise<DeadLetter[]> {
     const [found] = await new Fetcher(client).fetch({ partitions: [{ topic: DEAD_LETTERS, partition: 0, offset }] });
     if (found === undefined) throw new Violation('the dead letters cannot be read');
     if (found.error !== null) throw found.error;
-    for (const { headers, value } of found.messages) {
-      const header = (name: string): string => `${headers.find(({ key }) => key === `__dlq.errors.${name}`)?.value}`;
-      const record = `${header('partition')}:${header('offset')}`;
-      letters.push({ record, value: `${value}`, deliveryCount: Number(header('delivery.count')) });
-    }
+    letters.push(...found.messages.map(deadLetterOf));
     offset = found.nextOffset;
     if (offset >= found.endOffset) return letters;
   }
 }
 
+function deadLetterOf({
+  headers,
+  value,
+}: {
+  readonly headers: readonly RecordHeader[];
+  readonly value: unknown;
+}): DeadLetter {
+  const header = (name: string): string => `${headers.find(({ key }) => key === `__dlq.errors.${name}`)?.value}`;
+  const record = `${header('partition')}:${header('offset')}`;
+  return { record, value: `${value}`, deliveryCount: Number(header('delivery.count')) };
+}
+
 /** The disks of a cluster that has the topics, and the configs and empty states of the groups. */
 async function prepare(): Promise<NonNullable<typeof prepared>> {
-  const world = new BrokerCluster(3);
+  const world = new BrokerCluster(PREPARING_SEED);
   await world.boot(IDS, undefined, SETTINGS);
   const client = world.newClient();
   const set = (type: number, name: string, configs: Readonly<Record<string, string | undefined>>) => {

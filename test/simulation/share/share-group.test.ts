@@ -1,6 +1,7 @@
 /** Histories of share groups in clusters. `npm run test:simulation -- queues --seeds 5000` checks so many. */
 import { describe, expect, it } from 'vitest';
 import { seeds } from '../../support/long.ts';
+import { catchBug } from '../planted-bug.ts';
 import { forSeeds, overSeeds } from '../seeds.ts';
 import { plantedShareBugs } from './planted-bugs.ts';
 import { runShareGroup } from './run-share-group.ts';
@@ -14,16 +15,7 @@ it('a share group keeps its promises with every seed', { ...forSeeds(SEEDS), tag
 });
 
 describe.skipIf(process.env.SEED !== undefined)('a share group is found out if', { tags: 'long' }, () => {
-  it.each([
-    ['the state is not persisted before the answer', /was delivered again/],
-    ['a lock never expires', /the group finishes all records: not within/],
-    ['the end of a session releases the records of all members', /at the same time/],
-  ] as const)('%s', forSeeds(PLANTED_SEEDS), async (name, violation) => {
-    const remove = plantedShareBugs[name]();
-    try {
-      await expect(overSeeds(PLANTED_SEEDS, (seed) => runShareGroup(seed))).rejects.toThrow(violation);
-    } finally {
-      remove();
-    }
+  it.each(Object.entries(plantedShareBugs))('%s', forSeeds(PLANTED_SEEDS), async (_, bug) => {
+    await catchBug(bug, PLANTED_SEEDS);
   });
 });

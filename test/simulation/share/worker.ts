@@ -74,9 +74,10 @@ export class Worker {
     }
   }
 
-  /** Takes records, and then neither answers nor closes its connection. */
-  async freeze(partition: number): Promise<void> {
-    await (await this.#open(this.#client, partition))?.member.fetch({ maxWaitMs: 500 });
+  /** Takes records, and then neither answers nor closes its connection. Resolves with them, as `partition:offset`. */
+  async freeze(partition: number): Promise<string[]> {
+    const fetched = await (await this.#open(this.#client, partition))?.member.fetch({ maxWaitMs: 500 });
+    return fetched === undefined ? [] : deliveredBy(fetched).map((each) => `${each.partition}:${each.offset}`);
   }
 
   /** Any broker that believes to lead will do, also one that was replaced. */

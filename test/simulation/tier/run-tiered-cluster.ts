@@ -6,9 +6,9 @@ import { RemoteLog } from '../../../src/tier/partitions/remote-log.ts';
 import type { StoreFaults } from '../../../src/tier/stores/simulated-store.ts';
 import { Violation } from '../../raft/simulation/safety.ts';
 import { type BrokerCluster, imageOf, type Node } from '../broker-cluster.ts';
-import { replace } from '../cluster/planted-bugs.ts';
 import { bytesOf } from '../cluster/replica-watch.ts';
 import { type ClusterRun, runCluster, SETTINGS, type Variant } from '../cluster/run-cluster.ts';
+import { type PlantedBugs, replace } from '../planted-bug.ts';
 import { TIER_SETTINGS } from './tiered-cluster.ts';
 
 const CALM_MS = 30_000;
@@ -148,26 +148,34 @@ function readStates({ machine }: Node, partition: string, states: Map<string, Se
 
 export const plantedTierBugs = {
   /** Leaders still copy what they have. */
-  'local segments are deleted when their copy has only started': () =>
-    replace(
-      RemoteLog.prototype,
-      'copiedUntil',
-      (copiedUntil) =>
-        function (this: RemoteLog, from) {
-          const until = copiedUntil.call(this, from);
-          const started = this.all.find(({ startOffset, endOffset }) => startOffset <= until && until <= endOffset);
-          return started === undefined || this.partition.isLeader ? until : started.endOffset + 1;
-        },
-    ),
+  'local segments are deleted when their copy has only started': {
+    run: runTieredCluster,
+    violation: /the store lacks offset/,
+    plant: () =>
+      replace(
+        RemoteLog.prototype,
+        'copiedUntil',
+        (copiedUntil) =>
+          function (this: RemoteLog, from) {
+            const until = copiedUntil.call(this, from);
+            const started = this.all.find(({ startOffset, endOffset }) => startOffset <= until && until <= endOffset);
+            return started === undefined || this.partition.isLeader ? until : started.endOffset + 1;
+          },
+      ),
+  },
 
-  'reads from the store forget aborted transactions': () =>
-    replace(
-      RemoteLog.prototype,
-      'read',
-      (read) =>
-        async function (this: RemoteLog, from, limits) {
-          const data = await read.call(this, from, limits);
-          return { ...data, abortedTransactions: data.abortedTransactions && [] };
-        },
-    ),
-} as const satisfies Readonly<Record<string, () => () => void>>;
+  'reads from the store forget aborted transactions': {
+    run: runTieredCluster,
+    violation: /aborted read/,
+    plant: () =>
+      replace(
+        RemoteLog.prototype,
+        'read',
+        (read) =>
+          async function (this: RemoteLog, from, limits) {
+            const data = await read.call(this, from, limits);
+            return { ...data, abortedTransactions: data.abortedTransactions && [] };
+          },
+      ),
+  },
+} satisfies PlantedBugs;

@@ -1,5 +1,6 @@
 /** `npm run test:simulation -- tiered --seeds 10000` checks more histories. */
-import { expect, it } from 'vitest';
+import { describe, it } from 'vitest';
+import { catchBug } from '../planted-bug.ts';
 import { forSeeds, overSeeds } from '../seeds.ts';
 import { plantedTierBugs, runTieredCluster } from './run-tiered-cluster.ts';
 
@@ -11,11 +12,8 @@ it('a cluster with tiered topics keeps its guarantees', { ...forSeeds(SEEDS), ta
   await overSeeds(SEEDS, (seed) => runTieredCluster(seed));
 });
 
-it('an early deletion of local segments is found', { ...forSeeds(PLANTED_SEEDS), tags: 'long' }, async () => {
-  const remove = plantedTierBugs['local segments are deleted when their copy has only started']();
-  try {
-    await expect(overSeeds(PLANTED_SEEDS, (seed) => runTieredCluster(seed))).rejects.toThrow(/the store lacks offset/);
-  } finally {
-    remove();
-  }
+describe.skipIf(process.env.SEED !== undefined)('a tiered cluster is found out if', { tags: 'long' }, () => {
+  it.each(Object.entries(plantedTierBugs))('%s', forSeeds(PLANTED_SEEDS), async (_, bug) => {
+    await catchBug(bug, PLANTED_SEEDS);
+  });
 });

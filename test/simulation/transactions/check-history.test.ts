@@ -1,6 +1,6 @@
 /** The checker of histories, with histories written by hand. */
-import { expect, it } from 'vitest';
-import { faultsOf } from './check-history.ts';
+import { describe, expect, it } from 'vitest';
+import { changesOf, faultsOf } from './check-history.ts';
 import type { History, Read, Transaction, Write } from './history.ts';
 
 const NEVER = Number.POSITIVE_INFINITY;
@@ -136,4 +136,40 @@ it('finds messages that were copied twice, never, or in another order', () => {
     'duplicate copy: a1 was copied 2 times',
     'lost copy: c1 was not copied',
   ]);
+});
+
+describe('with an excused loss of a2 at p-0:1 and of a marker at p-0:2', () => {
+  const lost = [
+    { partition: 'p-0', offset: 1, value: 'a2' },
+    { partition: 'p-0', offset: 2, value: undefined },
+  ];
+
+  it('accepts that these are gone, and that other records have their offsets', () => {
+    const later = transaction('L', [write('l1', 1, 60), write('l2', 2, 62)]);
+    const reads = [read({ 0: 'a1', 1: 'a2' }, { next: 3 })];
+    const finalReads = [read({ 0: 'a1', 1: 'l1', 2: 'l2' })];
+    expect(changesOf(reads, finalReads, [A, later], lost)).toEqual([]);
+    expect(changesOf(reads, finalReads, [A, later])).toEqual([
+      'changed message: r got a2 at p-0:1, where l1 is in the end',
+      'lost write: r passed p-0:2 without l2',
+      'lost write: a2 was acknowledged at p-0:1',
+    ]);
+  });
+
+  it.each([
+    ['an earlier record', write('x', 0, 1), 'p-0:0'],
+    ['a later record', write('x', 3, 60), 'p-0:3'],
+    ['a record that got the same offset afterwards', write('x', 1, 60), 'p-0:1'],
+    ['a record at the same offset of another partition', write('x', 1, 3, { partition: 'p-1' }), 'p-1:1'],
+  ])('finds the loss of %s', (_, other, place) => {
+    const transactions = [transaction('A', [write('a2', 1, 3)]), transaction('X', [other])];
+    expect(changesOf([], [], transactions, lost)).toEqual([`lost write: x was acknowledged at ${place}`]);
+  });
+
+  it('finds a reader that skipped the record which replaced a2', () => {
+    const later = transaction('L', [write('l1', 1, 60)]);
+    expect(changesOf([read({ 0: 'a1' })], [read({ 0: 'a1', 1: 'l1' })], [A, later], lost)).toEqual([
+      'lost write: r passed p-0:1 without l1',
+    ]);
+  });
 });

@@ -1,5 +1,6 @@
 /** Checks the promises of transactions in a history, in the style of Jepsen's workload for Kafka. */
-import type { History, Read, Transaction, Write } from './history.ts';
+import { Violation } from '../../raft/simulation/safety.ts';
+import type { History, LostRecord, Read, Transaction, Write } from './history.ts';
 
 interface Written {
   readonly write: Write;
@@ -10,6 +11,11 @@ interface Written {
 
 /** The committed messages of each partition: offset → value, in the order of offsets. */
 type Contents = ReadonlyMap<string, ReadonlyMap<number, string>>;
+
+/** Whether this record is among those whose loss is excused. */
+type IsLost = (partition: string, offset: number, value: string | undefined) => boolean;
+
+const NONE_LOST: IsLost = () => false;
 
 /** All broken promises, as sentences that begin with the kind: lost write, aborted read, torn transaction … */
 export function faultsOf({ transactions, reads, finalReads, copiedPartitions }: History): string[] {
@@ -26,18 +32,46 @@ export function faultsOf({ transactions, reads, finalReads, copiedPartitions }: 
 
 /**
  * The faults that readers of uncommitted messages saw. They get whatever all replicas have, also of aborted and open
- * transactions, and it stays as it is.
+ * transactions, and it stays as it is. So does every write that was acknowledged with acks=all.
+ * @param lost the only records that may be gone
  */
 export function changesOf(
   reads: readonly Read[],
   finalReads: readonly Read[],
   transactions: readonly Transaction[],
+  lost: readonly LostRecord[] = [],
 ): string[] {
   const contents = contentsOf(finalReads);
+  const isLost: IsLost = (partition, offset, value) =>
+    lost.some((each) => each.partition === partition && each.offset === offset && each.value === value);
+  // Writes with acks=1 have an unknown outcome.
+  const missing = transactions
+    .flatMap(({ writes, outcome }) => (outcome === 'unknown' ? [] : writes))
+    .filter(({ partition, offset, value }) => offset >= 0 && contents.get(partition)?.get(offset) !== value)
+    .filter(({ partition, offset, value }) => !isLost(partition, offset, value));
   return [
-    ...reads.flatMap((read) => readFaults(read, contents, new Map())),
-    ...placeFaults(contents, writtenIn(transactions)),
+    ...reads.flatMap((read) => readFaults(read, contents, new Map(), isLost)),
+    ...placeFaults(contents, writtenIn(transactions), isLost),
+    ...missing.map(({ partition, offset, value }) => `lost write: ${value} was acknowledged at ${partition}:${offset}`),
+    ...orderFaults(contents, writtenIn(transactions.filter(({ outcome }) => outcome === 'committed'))),
   ];
+}
+
+/** Throws a `Violation` with the first fault of each kind. One bug often breaks several guarantees. */
+export function throwIfAny(faults: readonly string[]): void {
+  const byKind = new Map(faults.toReversed().map((fault) => [fault.split(':')[0], fault]));
+  if (byKind.size > 0) throw new Violation([...byKind.values()].join('; '));
+}
+
+/** The part of a history that took place in these partitions. */
+export function within(partitions: readonly string[], history: History): History {
+  const isInside = ({ partition }: Read | Write): boolean => partitions.includes(partition);
+  return {
+    transactions: history.transactions.map((each) => ({ ...each, writes: each.writes.filter(isInside) })),
+    reads: history.reads.filter(isInside),
+    finalReads: history.finalReads.filter(isInside),
+    copiedPartitions: history.copiedPartitions,
+  };
 }
 
 function writtenIn(transactions: readonly Transaction[]): Map<string, Written> {
@@ -59,7 +93,12 @@ function contentsOf(reads: readonly Read[]): Contents {
 }
 
 /** A reader sees committed messages only, all of them, and in order. */
-function readFaults(read: Read, contents: Contents, written: ReadonlyMap<string, Written>): string[] {
+function readFaults(
+  read: Read,
+  contents: Contents,
+  written: ReadonlyMap<string, Written>,
+  isLost = NONE_LOST,
+): string[] {
   const { reader, partition, from, next, messages, answeredAt } = read;
   const faults: string[] = [];
   const committed = contents.get(partition);
@@ -76,13 +115,14 @@ function readFaults(read: Read, contents: Contents, written: ReadonlyMap<string,
       faults.push(`aborted read: ${reader} got ${value} at ${place}, and ${transaction.name} was aborted`);
     } else if (transaction !== undefined && transaction.commitAt > answeredAt) {
       faults.push(`uncommitted read: ${reader} got ${value} at ${place} while ${transaction.name} was open`);
-    } else if (lasting !== value) {
+    } else if (lasting !== value && !isLost(partition, offset, value)) {
       faults.push(`changed message: ${reader} got ${value} at ${place}, where ${lasting ?? 'nothing'} is in the end`);
     }
   }
   for (let offset = from; offset < next; offset++) {
     const value = committed?.get(offset);
-    if (value !== undefined && !seen.has(offset)) {
+    // The reader may have passed a marker there, which was lost later.
+    if (value !== undefined && !seen.has(offset) && !isLost(partition, offset, undefined)) {
       faults.push(`lost write: ${reader} passed ${partition}:${offset} without ${value}`);
     }
   }
@@ -90,7 +130,7 @@ function readFaults(read: Read, contents: Contents, written: ReadonlyMap<string,
 }
 
 /** A value is there once, and where it was acknowledged. */
-function placeFaults(contents: Contents, written: ReadonlyMap<string, Written>): string[] {
+function placeFaults(contents: Contents, written: ReadonlyMap<string, Written>, isLost = NONE_LOST): string[] {
   const faults: string[] = [];
   const places = new Map<string, string>();
   for (const [partition, messages] of contents) {
@@ -101,7 +141,11 @@ function placeFaults(contents: Contents, written: ReadonlyMap<string, Written>):
       const write = written.get(value)?.write;
       if (earlier !== undefined) faults.push(`duplicate: ${value} is at ${earlier} and at ${place}`);
       else if (write === undefined) faults.push(`unknown message: nobody wrote ${value}, which is at ${place}`);
-      else if (write.offset >= 0 && place !== `${write.partition}:${write.offset}`) {
+      else if (
+        write.offset >= 0 &&
+        place !== `${write.partition}:${write.offset}` &&
+        !isLost(write.partition, write.offset, value)
+      ) {
         faults.push(`moved write: ${value} was acknowledged at ${write.partition}:${write.offset}, and is at ${place}`);
       }
     }

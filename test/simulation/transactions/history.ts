@@ -40,6 +40,14 @@ export interface Read {
   readonly answeredAt: number;
 }
 
+/** A committed record whose loss is excused. */
+export interface LostRecord {
+  readonly partition: string;
+  readonly offset: number;
+  /** Undefined for a transaction marker. */
+  readonly value: string | undefined;
+}
+
 export interface History {
   readonly transactions: readonly Transaction[];
   readonly reads: readonly Read[];

@@ -4,10 +4,9 @@
  */
 import { LATEST, listOffsets, partitionName } from '../../../src/client/offsets.ts';
 import { PartitionReader } from '../../../src/client/partition-reader.ts';
-import { Violation } from '../../raft/simulation/safety.ts';
 import { BrokerCluster } from '../broker-cluster.ts';
 import { brokerConfig, OneBroker } from '../one-broker.ts';
-import { faultsOf } from './check-history.ts';
+import { faultsOf, throwIfAny } from './check-history.ts';
 import type { Outcome, Read } from './history.ts';
 import { Recorder } from './recorder.ts';
 import { type BrokerWorld, LATEST_MS, TransactionClients } from './transaction-clients.ts';
@@ -90,6 +89,7 @@ async function runClients(world: BrokerWorld, trouble: () => void): Promise<Tran
   await world.run(LATEST_MS);
   const last = Promise.all(WRITERS.map((id) => clients.writeLast(id, CALM_MS)));
   await world.settled('all transactional ids can be used again', last, CALM_MS);
+  await clients.checkStable(written, CALM_MS);
 
   const client = world.newClient();
   const ends = await world.finish(listOffsets(client, written, LATEST));
@@ -113,8 +113,7 @@ async function runClients(world: BrokerWorld, trouble: () => void): Promise<Tran
 
   const { transactions } = recorder;
   const copiedPartitions = written.map(partitionName);
-  const [fault] = faultsOf({ transactions, reads: clients.reads, finalReads, copiedPartitions });
-  if (fault !== undefined) throw new Violation(fault);
+  throwIfAny(faultsOf({ transactions, reads: clients.reads, finalReads, copiedPartitions }));
   const outcomes = { committed: 0, aborted: 0, unknown: 0 };
   for (const { outcome } of transactions) outcomes[outcome]++;
   return { digest: world.digest, outcomes };

@@ -6,7 +6,7 @@
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { Cluster } from '../../../src/client/cluster.ts';
 import { committedOffsets } from '../../../src/client/groups/committed-offsets.ts';
-import { partitionName, type TopicPartition } from '../../../src/client/offsets.ts';
+import { LATEST, listOffsets, partitionName, type TopicPartition } from '../../../src/client/offsets.ts';
 import { PartitionReader } from '../../../src/client/partition-reader.ts';
 import { ConnectionError } from '../../../src/net/client-socket.ts';
 import { Violation } from '../../raft/simulation/safety.ts';
@@ -65,6 +65,19 @@ export class TransactionClients {
     await this.#send(transaction, producer, written[0]!, [{ value: name }]);
     const outcome = await transaction.commit(() => producer.commit());
     if (outcome !== 'committed') throw new Violation(`${name} is ${outcome}`);
+  }
+
+  /** Call it when all transactions in these partitions are over. Throws a `Violation` if one still blocks readers. */
+  async checkStable(partitions: readonly TopicPartition[], withinMs: number): Promise<void> {
+    const { world } = this.#options;
+    const client = world.newClient();
+    const ends = await world.finish(listOffsets(client, partitions, LATEST));
+    for (const deadlineMs = world.time.monotonic() + withinMs; ; await world.run(100)) {
+      const stable = await world.finish(listOffsets(client, partitions, LATEST, 'read_committed'));
+      const open = [...stable].find(([partition, offset]) => offset < ends.get(partition)!);
+      if (open === undefined) return;
+      if (world.time.monotonic() > deadlineMs) throw new Violation(`hanging transaction: at ${open.join(':')}`);
+    }
   }
 
   /** Copies messages until `isOver`. The offsets of the originals are committed with the copies. */

@@ -10,7 +10,7 @@ import { writeTxnMarkers } from '../../../src/handlers/27-write-txn-markers.ts';
 import { ProducerState } from '../../../src/log/appends/producer-state.ts';
 import { TransactionVerifier } from '../../../src/replication/transactions/transaction-verifier.ts';
 import { seeds } from '../../support/long.ts';
-import { forSeeds, overSeeds } from '../seeds.ts';
+import { findViolation, forSeeds, overSeeds } from '../seeds.ts';
 import { runTransactions, runTransactionsOnThree } from './run-transactions.ts';
 
 const SEEDS = seeds(1, 30);
@@ -40,7 +40,7 @@ describe.skipIf(process.env.SEED !== undefined)('the simulation finds a broker t
 
   it('lets readers pass the last stable offset', { ...forSeeds(MUTATION_SEEDS), tags: 'long' }, async () => {
     vi.spyOn(ProducerState.prototype, 'firstUnstableOffset').mockReturnValue(undefined);
-    await expect(overSeeds(MUTATION_SEEDS, runTransactions)).rejects.toThrow(/uncommitted read|aborted read/);
+    await findViolation(MUTATION_SEEDS, runTransactions, /uncommitted read|aborted read/);
   });
 
   it('drops markers', { ...forSeeds(MUTATION_SEEDS), tags: 'long' }, async () => {
@@ -50,12 +50,12 @@ describe.skipIf(process.env.SEED !== undefined)('the simulation finds a broker t
       const isDropped = ++requests % 20 === 0;
       return isDropped ? failed(request, new KafkaError('NONE', ''), context) : handle(request, context, broker);
     });
-    await expect(overSeeds(MUTATION_SEEDS, runTransactions)).rejects.toThrow(/not within|lost write|aborted read/);
+    await findViolation(MUTATION_SEEDS, runTransactions, /hanging transaction|lost write|aborted read/);
   });
 
   it('does not end decided transactions after a crash', { ...forSeeds(MUTATION_SEEDS), tags: 'long' }, async () => {
     vi.spyOn(TransactionShard.prototype, 'onLoaded').mockImplementation(() => {});
-    await expect(overSeeds(MUTATION_SEEDS, runTransactions)).rejects.toThrow(/CONCURRENT_TRANSACTIONS|not within/);
+    await findViolation(MUTATION_SEEDS, runTransactions, /CONCURRENT_TRANSACTIONS/);
   });
 
   it('lets a fenced producer end the transaction of its successor', {
@@ -70,9 +70,7 @@ describe.skipIf(process.env.SEED !== undefined)('the simulation finds a broker t
       const { producerEpoch } = await this.describe(request.transactionalId);
       return endTransaction.call(this, { ...request, producerEpoch });
     });
-    await expect(overSeeds(MUTATION_SEEDS, runTransactions)).rejects.toThrow(
-      /lost write|aborted read|uncommitted read/,
-    );
+    await findViolation(MUTATION_SEEDS, runTransactions, /lost write|aborted read|uncommitted read/);
   });
 
   it('does not verify that a partition belongs to the transaction', {
@@ -86,6 +84,6 @@ describe.skipIf(process.env.SEED !== undefined)('the simulation finds a broker t
     ) {
       return (await verify.call(this, request)).map(() => 'NONE');
     });
-    await expect(overSeeds(MUTATION_SEEDS, runTransactions)).rejects.toThrow(/not within|aborted read/);
+    await findViolation(MUTATION_SEEDS, runTransactions, /hanging transaction|aborted read/);
   });
 });

@@ -1,0 +1,89 @@
+/** The excuse for a loss after a last-known-leader election, and the losses that it does not cover. */
+import { expect, it } from 'vitest';
+import { LATEST, listOffsets } from '../../../src/client/offsets.ts';
+import { Producer } from '../../../src/client/producer.ts';
+import { MemoryFileSystem } from '../../../src/platform/files/memory-file-system.ts';
+import { imageOf, LOG_DIR, SOON_MS } from '../broker-cluster.ts';
+import { intactBatches } from './replica-watch.ts';
+import { bootPrepared, incomplete } from './run-cluster.ts';
+import { TroubledCluster } from './troubled-cluster.ts';
+
+const IDS = [1, 2, 3];
+const TOPIC = 'payments';
+const PARTITION = `${TOPIC}-0`;
+const RECORDS = 30;
+
+async function clusterWith(seed: number, replicas: number, configs: Record<string, string>): Promise<TroubledCluster> {
+  const world = new TroubledCluster(seed);
+  await bootPrepared(world, IDS);
+  await world.finish(world.createTopic(world.nodes[0]!, TOPIC, replicas, configs, 1));
+  await recovered(world);
+  return world;
+}
+
+function recovered(world: TroubledCluster): Promise<void> {
+  world.calm();
+  return world.until('all replicas are in sync', () => world.allKnow(IDS) && incomplete(world).length === 0, SOON_MS);
+}
+
+/** One batch per record, each acknowledged with acks=all. The value is the offset. */
+async function produce(world: TroubledCluster): Promise<void> {
+  const producer = new Producer(world.newClient(), { acks: -1 });
+  for (let offset = 0; offset < RECORDS; offset++) {
+    const [outcome] = await world.finish(producer.send(TOPIC, [{ partition: 0, value: `${offset}` }]));
+    expect(outcome).toMatchObject({ error: null, offset });
+  }
+}
+
+it('excuses exactly the unflushed records that the last known leader lost with its power', async () => {
+  // The seed decides how much unflushed data a disk keeps, and that may be all.
+  let end = RECORDS;
+  for (let seed = 1; end === RECORDS && seed <= 10; seed++) {
+    const world = await clusterWith(seed, 3, {});
+    await produce(world);
+    for (const machine of world.machines) world.crash(machine, true);
+    await recovered(world);
+    end = (await world.finish(listOffsets(world.newClient(), [{ topic: TOPIC, partition: 0 }], LATEST))).get(
+      PARTITION,
+    )!;
+    const gone = Array.from({ length: RECORDS - end }, (_, i) => end + i);
+    expect(world.losses.lostRecords).toEqual(
+      gone.map((offset) => ({ partition: PARTITION, offset, value: `${offset}` })),
+    );
+  }
+  expect(end).toBeLessThan(RECORDS);
+});
+
+it.each([
+  ['was only killed', false],
+  ['lost power, but had flushed them', true],
+])('does not excuse records that are missing from a last known leader that %s', async (_, losesPower) => {
+  const world = await clusterWith(1, 3, { 'flush.messages': '1' });
+  await produce(world);
+  await world.run(100);
+  for (const machine of world.machines) {
+    world.crash(machine, losesPower);
+    const kept = intactBatches(machine.disk, PARTITION).slice(0, -1);
+    const segment = `${LOG_DIR}/${PARTITION}/${'0'.repeat(20)}.log`;
+    // A machine without a process has no disk that responds.
+    const copy = new MemoryFileSystem({ now: () => 0 });
+    copy.copyFrom(machine.disk);
+    await copy.writeFile(segment, Buffer.concat(kept.map((batch) => batch.bytes())));
+    machine.disk.copyFrom(copy);
+  }
+  await expect(recovered(world)).rejects.toThrow('without offsets 29 to 29, and did not lose them in a power failure');
+});
+
+it('does not excuse an unclean election of another replica', async () => {
+  const world = await clusterWith(1, 2, { 'min.insync.replicas': '1', 'unclean.leader.election.enable': 'true' });
+  const { leader, replicas } = imageOf(world.nodes[0]!).topicsByName.get(TOPIC)!.partitions.get(0)!;
+  const first = world.nodes.find(({ id }) => id === leader)!.machine;
+  const second = world.nodes.find(({ id }) => id !== leader && replicas.includes(id))!.machine;
+  second.kill();
+  await produce(world);
+  world.losses.losePower(first, () => first.losePower());
+  world.start(second);
+  await expect(world.run(SOON_MS)).rejects.toThrow(
+    'without offsets 0 to 29, and was not elected as the last known leader',
+  );
+});

@@ -1,0 +1,148 @@
+/**
+ * Every leader must have all records that earlier leaders committed. There is one excuse (ADR 0067): the controller knew no
+ * complete replica and elected the last known leader (KIP-966), which had lost these very records in a power failure.
+ */
+import { type BatchView, records } from '../../../protocol/records/batch.ts';
+import { decodeRecord } from '../../../src/metadata/image/records.ts';
+import type { SimulatedMachine } from '../../../src/platform/simulation/simulated-machine.ts';
+import type { Partition } from '../../../src/replication/partition.ts';
+import { Violation } from '../../raft/simulation/safety.ts';
+import { LOG_DIR, type Node } from '../broker-cluster.ts';
+import type { LostRecord } from '../transactions/history.ts';
+import { intactBatches } from './replica-watch.ts';
+
+const METADATA_LOG = '__cluster_metadata-0';
+const RECOVERING = 1;
+
+/** Committed records that a last-known-leader election discarded. */
+export interface Loss {
+  /** As `topic-partition`. */
+  readonly partition: string;
+  readonly leader: number;
+  readonly leaderEpoch: number;
+  /** The offsets from here … */
+  readonly from: number;
+  /** … up to this one, which is not included. */
+  readonly to: number;
+  readonly batches: readonly BatchView[];
+}
+
+export class LossWatch {
+  readonly excused: Loss[] = [];
+  /** The high watermark that each leader epoch has reached, by partition. No history reuses a topic name. */
+  readonly #committed = new Map<string, Map<number, number>>();
+  /** The batches that power failures took and that were not replaced since, by machine and partition. */
+  readonly #unflushed = new Map<string, BatchView[]>();
+
+  /** Calls `cutPower`, and notes what that takes from the machine's disk. */
+  losePower({ name: machine, disk }: SimulatedMachine, cutPower: () => void): void {
+    const names = disk.startup
+      .list(LOG_DIR)
+      .flatMap(({ name, isDirectory }) => (isDirectory && name !== METADATA_LOG ? [name] : []));
+    const before = new Map(names.map((name) => [name, intactBatches(disk, name)]));
+    cutPower();
+    for (const [name, had] of before) {
+      const left = intactBatches(disk, name);
+      // A log cannot have a gap, so everything after the first missing batch is lost, too.
+      const first = had.findIndex((batch) => !left.some((each) => each.bytes().equals(batch.bytes())));
+      if (first < 0) continue;
+      const end = had.at(-1)!.nextOffset;
+      const earlier = this.#unflushed.get(`${machine} ${name}`)?.filter(({ baseOffset }) => baseOffset >= end) ?? [];
+      this.#unflushed.set(`${machine} ${name}`, [...had.slice(first), ...earlier]);
+    }
+  }
+
+  /** Call it whenever a replica changes. Throws a `Violation`. */
+  check(node: Node, partition: Partition): void {
+    if (partition.isLeader && !partition.leader.hasBegun) return;
+    if (partition.isLeader) this.#checkLeader(node, partition);
+    const key = `${node.machine.name} ${partition.name}`;
+    const missing = this.#unflushed.get(key)?.filter(({ baseOffset }) => baseOffset >= partition.log.logEndOffset);
+    if (missing !== undefined) this.#unflushed.set(key, missing);
+  }
+
+  #checkLeader(node: Node, partition: Partition): void {
+    const { name, leaderEpoch, log } = partition;
+    const epochs = this.#committed.get(name) ?? new Map<number, number>();
+    this.#committed.set(name, epochs);
+    if (!epochs.has(leaderEpoch)) {
+      const startOffset = log.endOffsetForEpoch(leaderEpoch - 1)?.endOffset ?? 0;
+      const ahead = [...epochs].filter(([epoch, committed]) => epoch < leaderEpoch && committed > startOffset);
+      if (ahead.length > 0) {
+        this.excused.push(this.#excuse(node, partition, startOffset, Math.max(...ahead.map(([, end]) => end))));
+      }
+      for (const [epoch] of ahead) epochs.set(epoch, startOffset);
+    }
+    epochs.set(leaderEpoch, Math.max(epochs.get(leaderEpoch) ?? 0, log.highWatermark));
+  }
+
+  /** Call it when a producer with acks=all gets its response. Throws a `Violation`. */
+  checkAcknowledged(partition: string, offset: number): void {
+    const committed = Math.max(0, ...(this.#committed.get(partition)?.values() ?? []));
+    if (offset < committed || this.took(partition, offset)) return;
+    throw new Violation(`early acknowledgement: ${partition}:${offset}, while the high watermark is ${committed}`);
+  }
+
+  /** Whether a loss took offsets of this partition, or this one. */
+  took(partition: string, offset?: number): boolean {
+    return this.excused.some(
+      (loss) => loss.partition === partition && (offset === undefined || (loss.from <= offset && offset < loss.to)),
+    );
+  }
+
+  get lostRecords(): LostRecord[] {
+    return this.excused.flatMap(({ partition, batches: lost }) =>
+      lost.flatMap((batch) =>
+        Array.from(records(batch), ({ offset, value }) => ({
+          ...{ partition, offset },
+          value: batch.isControl ? undefined : String(value),
+        })),
+      ),
+    );
+  }
+
+  #excuse({ id, machine }: Node, partition: Partition, from: number, to: number): Loss {
+    const { name, leaderEpoch } = partition;
+    const lost = `lost commit: broker ${id} leads epoch ${leaderEpoch} of ${name} without offsets ${from} to ${to - 1}`;
+    if (!wasElectedAsLastKnownLeader(id, partition, intactBatches(machine.disk, METADATA_LOG))) {
+      throw new Violation(`${lost}, and was not elected as the last known leader`);
+    }
+    const had = (this.#unflushed.get(`${machine.name} ${name}`) ?? []).filter(
+      ({ baseOffset }) => from <= baseOffset && baseOffset < to,
+    );
+    if (had.reduce((sum, { count }) => sum + count, 0) !== to - from) {
+      throw new Violation(`${lost}, and did not lose them in a power failure`);
+    }
+    return { partition: name, leader: id, leaderEpoch, from, to, batches: had };
+  }
+}
+
+export function describeLoss({ partition, leader, leaderEpoch, from, to }: Loss): string {
+  return `${partition} lost offsets ${from} to ${to - 1}: broker ${leader} was the last known leader, and leads epoch ${leaderEpoch}`;
+}
+
+/**
+ * Whether the metadata log has an unclean election of this broker while it was the last known leader, and no leader has
+ * finished its recovery since.
+ */
+function wasElectedAsLastKnownLeader(
+  brokerId: number,
+  partition: Partition,
+  metadataLog: readonly BatchView[],
+): boolean {
+  let lastKnown: readonly number[] = [];
+  let wasElected = false;
+  for (const batch of metadataLog) {
+    if (batch.isControl) continue;
+    for (const { value: frame } of records(batch)) {
+      const { type, value } = decodeRecord(frame!);
+      if (type !== 'PartitionChangeRecord' || value.topicId !== partition.topicId) continue;
+      if (value.partitionId !== partition.topicPartition.partition) continue;
+      if (value.leaderRecoveryState >= 0) {
+        wasElected = value.leaderRecoveryState === RECOVERING && value.leader === brokerId && lastKnown[0] === brokerId;
+      }
+      lastKnown = value.lastKnownElr ?? lastKnown;
+    }
+  }
+  return wasElected;
+}
