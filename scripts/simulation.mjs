@@ -1,8 +1,10 @@
 /**
- * `npm run test:simulation -- --seeds 10000`: checks as many simulated histories of a cluster, on all cores. `--seed 7` repeats
- * one and prints what happened in it. A name chooses another simulation: `npm run test:simulation -- raft`.
+ * `npm run test:simulation -- --seeds 10000`: checks as many simulated histories of a cluster, on all cores. The seeds are new
+ * each time, unless `--first` sets the first one. `--seed 7` repeats one history and prints what happened in it. A name chooses
+ * another simulation: `npm run test:simulation -- raft`.
  */
 import { spawn } from 'node:child_process';
+import { randomInt } from 'node:crypto';
 import { mkdirSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
@@ -21,10 +23,12 @@ const simulations = {
   raft: 'quorums of 3 and 5 without the rest of a node',
   planted: 'clusters and queues with planted bugs, each of which must be found',
 };
+/** Above the seeds of the tests, and well below those that prepare the simulated disks (2^30). */
+const NEW_SEEDS = [1_000_000, 1_000_000_000];
 const { values, positionals } = parseArgs({
   options: {
     seeds: { type: 'string', default: '1000' },
-    first: { type: 'string', default: '1' },
+    first: { type: 'string', default: String(randomInt(...NEW_SEEDS)) },
     seed: { type: 'string' },
     processes: { type: 'string', default: String(availableParallelism()) },
   },
@@ -61,12 +65,20 @@ const count = isPlanted ? Math.min(values.seeds, SEEDS_A_PROCESS) : Number(value
 const end = isOne ? Number(values.seed) + 1 : Number(values.first) + count;
 let next = Number(values.seed ?? values.first);
 const startedMs = performance.now();
+const totals = { histories: 0, failed: 0, withLosses: 0, losses: 0, lostRecords: 0 };
+if (!isOne) {
+  console.log(`${kind}: seeds ${next} to ${end - 1}`);
+  console.log(`To repeat them: npm run test:simulation -- ${kind} --first ${next} --seeds ${count}`);
+}
 
 function simulate(first, count) {
   const env = isOne ? { ...process.env, SEED: values.seed } : process.env;
   const args = ['--enable-source-maps', outfile, kind, String(first), String(count)];
-  const child = spawn(process.execPath, args, { cwd: root, stdio: 'inherit', env });
-  return new Promise((resolve) => child.on('exit', (code) => resolve(code === 0)));
+  const child = spawn(process.execPath, args, { cwd: root, stdio: ['inherit', 'inherit', 'inherit', 'ipc'], env });
+  child.on('message', (counts) => {
+    for (const name of Object.keys(totals)) totals[name] += counts[name];
+  });
+  return new Promise((resolve) => child.on('close', (code) => resolve(code === 0)));
 }
 
 async function work() {
@@ -79,6 +91,12 @@ async function work() {
 
 await Promise.all(Array.from({ length: isOne ? 1 : Number(values.processes) }, work));
 const seconds = ((performance.now() - startedMs) / 1000).toFixed(1);
+if (!isPlanted) {
+  console.log(
+    `${totals.histories} histories, ${totals.failed} failed; excused after last-known-leader elections: ` +
+      `${totals.losses} losses of ${totals.lostRecords} records in ${totals.withLosses} histories`,
+  );
+}
 const [passed, failed] = isPlanted
   ? ['all planted bugs were found', 'a planted bug was not found']
   : ['all histories passed', 'some histories failed'];
