@@ -8,6 +8,12 @@ export const knownDifferences = new Map([
     'configs of a group before (DescribeConfigs v4)',
     'configs of a group (DescribeConfigs v4)',
   ]),
+  ...named('Samsa resends an assignment until the member acknowledges it (ADR 0072); Apache Kafka sends it once', [
+    'consumer group: goes on (ConsumerGroupHeartbeat v1)',
+    'consumer group: still has them (ConsumerGroupHeartbeat v1)',
+    'consumer group: prefers an assignor (ConsumerGroupHeartbeat v1)',
+    'share group: the answer was lost (ShareGroupHeartbeat v1)',
+  ]),
   [
     'consumer group: fetches offsets with the epoch before (OffsetFetch v9)',
     'Samsa accepts the same epochs as for commits (KIP-1251); Apache Kafka answers STALE_MEMBER_EPOCH',

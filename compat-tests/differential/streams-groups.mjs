@@ -40,9 +40,9 @@ export async function streamsGroups({ ask }) {
     await configure({ 'streams.initial.rebalance.delay.ms': '0', 'streams.assignment.interval.ms': '0', ...configs });
     const told = new Map();
     const send = async (what, body, version = 1) => {
-      // Samsa repeats a member's tasks when the member reports some (ADR 0047). What the member then knows must be the same.
+      // Samsa resends a member's tasks until it acknowledges them (ADR 0072). What the member then knows must be the same.
       const known = (answer) => {
-        const isRepeated = answer.errorCode === 0 && answer.activeTasks === null && body.activeTasks !== undefined;
+        const isRepeated = answer.errorCode === 0 && answer.activeTasks === null;
         return isRepeated ? { ...answer, ...told.get(body.memberId) } : answer;
       };
       const answer = await ask(named(what), 'StreamsGroupHeartbeat', version, body, known);

@@ -10,6 +10,8 @@ import { startSamsa } from '../support/broker.mjs';
 import { step, until } from '../support/scenarios.mjs';
 
 const REBALANCE_MS = 3000;
+/** The broker spreads the heartbeats of members that join together, and the last one joins later than the first. */
+const CROWD_MS = 1000;
 const MEMORY_MB = 300;
 /** The median time of one join in a group with 500 members and 1,000 topics. */
 const JOIN_MS = 15;
@@ -37,9 +39,9 @@ const cases = {
     };
     const times = [await settle('999 members join at once', others, others)];
     // Until all of them have been told the long interval of a stable group.
-    await new Promise((resolve) => setTimeout(resolve, 3000));
+    await new Promise((resolve) => setTimeout(resolve, 5000));
     times.push(await settle('one more joins', [last], [last, ...others]));
-    assert.ok(Math.max(...times) <= REBALANCE_MS, `${times} ms`);
+    assert.ok(times[0] <= REBALANCE_MS + CROWD_MS && times[1] <= REBALANCE_MS, `${times} ms`);
   },
 
   async '10,000 groups of one member'({ newMembers, createTopics, run, cost }) {

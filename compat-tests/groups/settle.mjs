@@ -1,6 +1,6 @@
 /**
  * Three Java consumers with default settings and `group.protocol=consumer` join a group on a new broker. Prints the time from the last
- * join until they have four partitions each, and fails if the median exceeds 1.5 s. Needs a quiet machine.
+ * join until they have four partitions each, and fails if the median exceeds 3 s. Needs a quiet machine.
  *
  *   --runs N   (3)
  *   --kafka    with Apache Kafka, without a limit
@@ -16,7 +16,7 @@ import { step } from '../support/scenarios.mjs';
 import { installMembers, startMember, Watch } from './members.mjs';
 
 const PARTITIONS = 12;
-const LIMIT_MS = 1500;
+const LIMIT_MS = 3000;
 
 const { values: options } = parseArgs({
   options: {

@@ -57,7 +57,7 @@ export const knownDifferences = [
   {
     command: /--group readers --describe --all/,
     samsa: (block) => block.map(withoutAssignmentInterval),
-    why: 'Consumer groups of Samsa settle at once (ADR 0046).',
+    why: 'Consumer groups of Samsa are assigned without a delay (ADR 0046).',
   },
   {
     command: /--broker 1 --describe --all/,

@@ -20,7 +20,7 @@ describe('a consumer group', () => {
     const answer = await fixture.enter('a', { subscribedTopicNames: ['payments', 'orders'] });
     expect([answer.memberId, answer.memberEpoch]).toEqual(['a', 2]);
     expect(assignmentOf(answer)).toBe('orders 0 1 2, payments 0 1');
-    const next = await fixture.beat('a', 2);
+    const next = await fixture.report('a', 2, 'orders 0 1 2, payments 0 1');
     expect([next.memberEpoch, assignmentOf(next)]).toEqual([2, null]);
     expect(await fixture.overview()).toEqual({ groupState: 'Stable', a: 'orders 0 1 2, payments 0 1' });
   });
@@ -170,15 +170,57 @@ describe('a consumer group', () => {
     expect(assignmentOf(await fixture.enter('a', { serverAssignor: 'theirs' }))).toBe('orders 0 1');
   });
 
-  it('tells members to come back soon while it settles, and later when it is stable', async () => {
+  // librdkafka uses the interval as the timeout of its next heartbeat.
+  it('returns heartbeat intervals of at least 2 s, and moves partitions within 3 s', async () => {
     const fixture = await ConsumerFixture.start();
+    const responses = [await fixture.enter('a'), await fixture.enter('b')];
+    const [ofOwner, ofNewMember] = responses.map(({ heartbeatIntervalMs }) => heartbeatIntervalMs);
+    // The owner has time to revoke before the new member asks again.
+    expect(ofNewMember! - ofOwner!).toBeGreaterThanOrEqual(400);
+    expect(ofNewMember).toBeLessThan(3000);
+    responses.push(
+      await fixture.beat('a', 2),
+      await fixture.report('a', 2, 'orders 0 1 2'),
+      await fixture.beat('b', 3),
+    );
+    responses.push(await fixture.enter('c', { subscribedTopicNames: null, subscribedTopicRegex: 'orders.*' }));
+    expect(Math.min(...responses.map(({ heartbeatIntervalMs }) => heartbeatIntervalMs))).toBeGreaterThanOrEqual(2000);
+  });
+
+  it('never returns a longer heartbeat interval than the configured one', async () => {
+    const groupNumber = (_groupId: string, name: string) => (name.includes('session') ? 45_000 : 50);
+    const fixture = await ConsumerFixture.start({ orders: 2 }, { groupNumber });
+    const responses = [await fixture.enter('a'), await fixture.enter('b')];
+    expect(responses.map(({ heartbeatIntervalMs }) => heartbeatIntervalMs)).toEqual([50, 50]);
+  });
+
+  it('resends new partitions until the member reports exactly these', async () => {
+    const fixture = await pair();
+    expect(assignmentOf(await fixture.beat('b', 3))).toBe('orders 3 4 5');
+    for (const others of ['orders 3 4', 'orders 2 3 4', 'orders 3 4 4', 'orders 2 3 4 5']) {
+      expect(assignmentOf(await fixture.report('b', 3, others))).toBe('orders 3 4 5');
+      expect(assignmentOf(await fixture.beat('b', 3))).toBe('orders 3 4 5');
+    }
+    expect(assignmentOf(await fixture.report('b', 3, 'orders 5 3 4'))).toBeNull();
+    expect(assignmentOf(await fixture.beat('b', 3))).toBeNull();
+  });
+
+  it('resends a revocation until the member acknowledges it, also of its last partition and after a failover', async () => {
+    const fixture = await ConsumerFixture.start({ orders: 1 });
     await fixture.enter('a');
-    expect((await fixture.beat('a', 2)).heartbeatIntervalMs).toBe(1000);
-    expect((await fixture.enter('b')).heartbeatIntervalMs).toBeLessThan(110);
-    expect((await fixture.beat('a', 2)).heartbeatIntervalMs).toBeLessThan(110);
-    await fixture.report('a', 2, 'orders 0 1 2');
-    await fixture.beat('b', 3);
-    expect((await fixture.beat('b', 3)).heartbeatIntervalMs).toBeGreaterThan(999);
+    await fixture.report('a', 2, 'orders 0');
+    await fixture.beat('a', 2, { subscribedTopicNames: [] });
+    expect(assignmentOf(await fixture.beat('a', 2))).toBe('');
+    fixture.coordinator.resign(0, null);
+    await fixture.coordinator.elect(0, 1);
+    expect(assignmentOf(await fixture.beat('a', 2))).toBe('');
+    expect(await fixture.beat('a', 2, { topicPartitions: [] })).toMatchObject({ memberEpoch: 3, assignment: null });
+  });
+
+  it('resends the assignment to a member that rejoins with the same ID', async () => {
+    const fixture = await pair();
+    await fixture.enter('a');
+    expect(assignmentOf(await fixture.beat('a', 3))).toBe('orders 0 1 2');
   });
 
   it('is the same after its partition moved to another broker', async () => {
@@ -187,7 +229,9 @@ describe('a consumer group', () => {
     fixture.coordinator.resign(0, null);
     await fixture.coordinator.elect(0, 1);
     expect(await fixture.coordinator.describeConsumerGroup(GROUP)).toEqual(before);
-    expect(await fixture.beat('a', 3)).toMatchObject({ memberEpoch: 3, assignment: null });
+    // The new coordinator cannot know whether the last response has arrived.
+    const resent = await fixture.beat('a', 3);
+    expect([resent.memberEpoch, assignmentOf(resent)]).toEqual([3, 'orders 0 1 2']);
     await fixture.clock.advance(44_999);
     await fixture.beat('b', 3);
     await fixture.clock.advance(1);

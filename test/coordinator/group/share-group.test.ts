@@ -6,6 +6,7 @@ import { assignmentOf, ConsumerFixture, textOf, topicId } from '../support/consu
 import { settled } from '../support/counters.ts';
 import type { FakePartitionWriter } from '../support/fake-partition-writer.ts';
 import { errorOf, GROUP } from '../support/group-fixture.ts';
+import { withGroupConfigs } from '../support/streams-fixture.ts';
 
 const JOBS = topicId('jobs');
 const away = () => Promise.reject(new KafkaError('COORDINATOR_NOT_AVAILABLE', 'it is away'));
@@ -55,11 +56,34 @@ it('a member gets partitions only when they have state, and asks often until the
   expect(calls()).toEqual(['initialize jobs-0 in 2 at -1', 'initialize jobs-1 in 2 at -1']);
   await release();
   const answer = await beat();
-  expect([assignmentOf(answer), answer.heartbeatIntervalMs]).toEqual(['jobs 0 1', 1000]);
+  expect([assignmentOf(answer), answer.heartbeatIntervalMs]).toEqual(['jobs 0 1', 2000]);
   await fixture.setTopics({ jobs: 3 });
   await beat();
   expect(calls()).toEqual(['initialize jobs-2 in 4 at 0']);
   expect(assignmentOf(await beat())).toBe('jobs 0 1 2');
+});
+
+it('an assignment is resent until the member sends the epoch that came with it', async () => {
+  const { beat } = await start();
+  const { memberEpoch: before } = await beat();
+  const lost = await beat();
+  expect(assignmentOf(lost)).toBe('jobs 0 1');
+  expect(assignmentOf(await beat('a', before))).toBe('jobs 0 1');
+  expect(assignmentOf(await beat('a', lost.memberEpoch))).toBeNull();
+});
+
+it('an assignment that changes within an epoch is resent until the next epoch is acknowledged', async () => {
+  const { fixture, beat } = await start(2, withGroupConfigs({ 'share.assignment.interval.ms': 5000 }));
+  await fixture.clock.advance(1);
+  await beat();
+  await fixture.clock.advance(5000);
+  const { memberEpoch } = await beat();
+  await fixture.setTopics({});
+  for (const response of [await beat(), await beat()]) {
+    expect([response.memberEpoch, assignmentOf(response)]).toEqual([memberEpoch, '']);
+  }
+  await fixture.clock.advance(5000);
+  expect([assignmentOf(await beat()), assignmentOf(await beat())]).toEqual(['', null]);
 });
 
 it('a topic whose initialization fails in part is tried again as a new one, after a pause and in a later epoch', async () => {

@@ -93,7 +93,8 @@ export class SimulatedConsumer {
     if (!this.isAlive) return;
     this.#heardMs = sentMs;
     if (this.#random.float() < this.#troubles.lostAnswers) {
-      this.#sendsAll = true;
+      // Java sends all fields after a timeout. librdkafka repeats the request as it was.
+      this.#sendsAll ||= this.#random.float() < 0.5;
       this.#beatAfter(RETRY_MS);
       return;
     }

@@ -25,8 +25,6 @@ interface Overview {
   readonly patterns: ReadonlyMap<string, number>;
   /** The names of all topics of the members. */
   readonly topics: ReadonlySet<string>;
-  /** Whether the topics of all regular expressions are known. */
-  readonly isResolved: boolean;
 }
 
 /** Of a member that has just joined. */
@@ -121,12 +119,7 @@ export class ConsumerGroup extends ModernGroup<ConsumerMember> implements Group 
       const { subscribedTopicRegex: pattern } = subscription;
       if (pattern) patterns.set(pattern, (patterns.get(pattern) ?? 0) + 1);
     }
-    const isResolved = [...patterns.keys()].every((pattern) => this.patterns.has(pattern));
-    return { patterns, topics: topicsOf(this.patterns, this.members.values()), isResolved };
-  }
-
-  override get isSettled(): boolean {
-    return super.isSettled && this.overview().isResolved;
+    return { patterns, topics: topicsOf(this.patterns, this.members.values()) };
   }
 
   override usesClassicProtocol({ subscription }: ConsumerMember): boolean {

@@ -55,16 +55,16 @@ function continueMembership(
 
   const hasSubscription = request.subscribedTopicNames !== null || request.subscribedTopicRegex !== null;
   const isFull = request.rebalanceTimeoutMs !== -1 && hasSubscription && reported !== null;
-  const isAssignmentSent =
-    memberEpoch === JOINING_EPOCH || isFull || !areSamePartitions(before.current.assigned, current.assigned);
-  const isSettled = records.length === 0 && isReconciled(current, epoch) && group.isSettled;
+  const isAcknowledged = group.acknowledge(memberId, reported, current);
+  const hasChanged = !areSamePartitions(before.current.assigned, current.assigned);
+  const isAssignmentSent = memberEpoch === JOINING_EPOCH || isFull || hasChanged || !isAcknowledged;
   const longestMs = state.config.groupNumber(groupId, 'consumer.heartbeat.interval.ms');
   return {
     records: [...ofType, ...records],
     response: {
       memberId,
       memberEpoch: current.epoch,
-      heartbeatIntervalMs: state.pace.next(isSettled, longestMs),
+      heartbeatIntervalMs: state.pace.next(isReconciled(current, epoch) ? 'stable' : 'reconciling', longestMs),
       assignment: isAssignmentSent ? toAnswer(current) : null,
     },
   };

@@ -12,7 +12,7 @@ export interface HeartbeatAnswer {
   readonly memberEpoch: number;
   /** 0 for members that have left. */
   readonly heartbeatIntervalMs: number;
-  /** All partitions of the member; null if they have not changed. */
+  /** All partitions of the member; null if the member has acknowledged them. */
   readonly assignment: { readonly topicPartitions: ReportedPartitions } | null;
 }
 

@@ -103,6 +103,15 @@ function reportsAny(reported: ReportedPartitions | null, partitions: OwnedPartit
   );
 }
 
+/** Whether the member reports these partitions and no others. */
+export function reportsExactly(reported: ReportedPartitions, partitions: OwnedPartitions): boolean {
+  const missing = new Map(Array.from(partitions, ([topicId, owned]) => [topicId, new Set(owned.keys())]));
+  return (
+    reported.every(({ topicId, partitions: numbers }) => numbers.every((each) => missing.get(topicId)?.delete(each))) &&
+    [...missing.values()].every(({ size }) => size === 0)
+  );
+}
+
 /** Takes away what is not in the target. When the member has given it up, adds the new partitions that are free. */
 export function towardsTarget(member: ReconciledMember): CurrentAssignment {
   const { current, target, targetEpoch, topicIds, reported } = member;
@@ -160,13 +169,15 @@ function isSame(a: CurrentAssignment, b: CurrentAssignment): boolean {
   );
 }
 
-export function areSamePartitions(a: OwnedPartitions, b: OwnedPartitions): boolean {
+export function areSamePartitions(a: OwnedPartitions, b: OwnedPartitions, { ignoresEpochs = false } = {}): boolean {
   if (a === b) return true;
   if (a.size !== b.size) return false;
   for (const [topicId, owned] of a) {
     const other = b.get(topicId);
     if (other?.size !== owned.size) return false;
-    for (const [partition, epoch] of owned) if (other.get(partition) !== epoch) return false;
+    for (const [partition, epoch] of owned) {
+      if (ignoresEpochs ? !other.has(partition) : other.get(partition) !== epoch) return false;
+    }
   }
   return true;
 }

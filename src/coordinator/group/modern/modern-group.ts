@@ -8,7 +8,15 @@ import { LATEST, type Offset, type SnapshotRegistry, TimelineMap, TimelineValue 
 import type { Assignment } from '../assignors/assignor.ts';
 import { type Committer, isAnonymous, type PartitionCheck } from '../group.ts';
 import type { CommittedOffset } from '../offsets/offset-store.ts';
-import { type CurrentAssignment, isReconciled, NO_ASSIGNMENT } from './current-assignment.ts';
+import {
+  areSamePartitions,
+  type CurrentAssignment,
+  isReconciled,
+  NO_ASSIGNMENT,
+  type OwnedPartitions,
+  type ReportedPartitions,
+  reportsExactly,
+} from './current-assignment.ts';
 import type { ModernGroupType, ModernRecord } from './modern-records.ts';
 import { type ModernMember, Roster } from './roster.ts';
 
@@ -47,6 +55,11 @@ export abstract class ModernGroup<M extends ModernMember> {
   checkedTopicsVersion = -1;
   readonly #epochs: TimelineValue<GroupEpochs>;
   #roster: Roster<M> | null = null;
+  /**
+   * The assignment that each member last reported; null if it reported other partitions. Kafka's records have no such field, so a new
+   * coordinator starts without entries, and resends assignments.
+   */
+  readonly #acknowledged = new Map<string, OwnedPartitions | null>();
 
   constructor(groupId: string, registry: SnapshotRegistry, epochs = NEW_EPOCHS) {
     this.groupId = groupId;
@@ -65,6 +78,8 @@ export abstract class ModernGroup<M extends ModernMember> {
   onReverted(): void {
     this.#roster = null;
     this.checkedTopicsVersion = -1;
+    for (const memberId of this.#acknowledged.keys())
+      if (!this.members.has(memberId)) this.#acknowledged.delete(memberId);
   }
 
   epochs(at?: Offset): GroupEpochs {
@@ -76,7 +91,6 @@ export abstract class ModernGroup<M extends ModernMember> {
   }
 
   protected replayAssignment(value: { assignmentEpoch: number; assignmentTimestamp: number } | null): void {
-    this.#roster = null;
     this.setEpochs({ assignmentEpoch: value?.assignmentEpoch ?? -1, assignedAtMs: value?.assignmentTimestamp ?? 0 });
   }
 
@@ -98,15 +112,16 @@ export abstract class ModernGroup<M extends ModernMember> {
 
   /** Updates the roster, because in large groups it takes long to make. */
   #replace(memberId: string, before: M | undefined, after: M | null): void {
-    if (after === null) this.members.delete(memberId);
-    else this.members.set(memberId, after);
+    if (after === null) {
+      this.members.delete(memberId);
+      this.#acknowledged.delete(memberId);
+    } else this.members.set(memberId, after);
     if (before !== undefined) this.#roster?.remove(before);
     if (after !== null) this.#roster?.add(after);
   }
 
   roster(): Roster<M> {
-    const { assignmentEpoch } = this.epochs();
-    this.#roster ??= new Roster(this.members.values(), assignmentEpoch, (member, id) => this.ownerKey(member, id));
+    this.#roster ??= new Roster(this.members.values(), (member, id) => this.ownerKey(member, id));
     return this.#roster;
   }
 
@@ -115,10 +130,21 @@ export abstract class ModernGroup<M extends ModernMember> {
     return id;
   }
 
-  /** Whether all members have their target assignment of the latest epoch. */
-  get isSettled(): boolean {
-    const { epoch, assignmentEpoch } = this.epochs();
-    return epoch === assignmentEpoch && this.roster().numUnsettled === 0;
+  /**
+   * Records the partitions that a heartbeat reports (null if they are unchanged), and returns whether the member's last report matches
+   * `current`. Until it does, each response must contain the assignment, because an earlier one may have been lost (ADR 0072).
+   */
+  acknowledge(
+    memberId: string,
+    reported: ReportedPartitions | null,
+    { assigned, revoking }: CurrentAssignment,
+  ): boolean {
+    if (reported !== null && this.members.has(memberId)) {
+      this.#acknowledged.set(memberId, reportsExactly(reported, assigned) ? assigned : null);
+    }
+    const acknowledged = this.#acknowledged.get(memberId);
+    if (acknowledged === undefined) return assigned.size === 0 && revoking.size === 0;
+    return acknowledged !== null && areSamePartitions(acknowledged, assigned, { ignoresEpochs: true });
   }
 
   isEmpty(at?: Offset): boolean {

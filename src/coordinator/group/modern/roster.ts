@@ -1,5 +1,5 @@
-/** What follows from the members of a group: who has which partition, who is static, and how many are still on their way. */
-import { AWAY_EPOCH, type CurrentAssignment, isReconciled } from './current-assignment.ts';
+/** What follows from the members of a group: who has which partition, and who is static. */
+import type { CurrentAssignment } from './current-assignment.ts';
 
 export interface ModernMember {
   readonly memberId: string;
@@ -15,24 +15,20 @@ export interface ModernMember {
 
 export class Roster<M extends ModernMember> {
   numMembers = 0;
-  /** The number of members that do not have their target assignment yet. Those that are away do not count. */
-  numUnsettled = 0;
   /** The member that has each partition, by `ModernGroup.ownerKey`. */
   readonly owners = new Map<string, Map<number, string>>();
   /** The ids of static members by instance id. */
   readonly instances = new Map<string, string>();
-  readonly #assignmentEpoch: number;
   readonly #ownerKey: (member: M, id: string) => string;
 
-  constructor(members: Iterable<M>, assignmentEpoch: number, ownerKey: (member: M, id: string) => string) {
-    this.#assignmentEpoch = assignmentEpoch;
+  constructor(members: Iterable<M>, ownerKey: (member: M, id: string) => string) {
     this.#ownerKey = ownerKey;
     for (const member of members) this.add(member);
   }
 
   add(member: M): void {
     const { memberId, subscription, current } = member;
-    this.#count(current, 1);
+    this.numMembers++;
     if (typeof subscription.instanceId === 'string') this.instances.set(subscription.instanceId, memberId);
     for (const [id, epochs] of [...current.assigned, ...current.revoking]) {
       const key = this.#ownerKey(member, id);
@@ -44,7 +40,7 @@ export class Roster<M extends ModernMember> {
 
   remove(member: M): void {
     const { memberId, subscription, current } = member;
-    this.#count(current, -1);
+    this.numMembers--;
     const { instanceId } = subscription;
     if (typeof instanceId === 'string' && this.instances.get(instanceId) === memberId)
       this.instances.delete(instanceId);
@@ -52,10 +48,5 @@ export class Roster<M extends ModernMember> {
       const owned = this.owners.get(this.#ownerKey(member, id));
       for (const partition of epochs.keys()) if (owned?.get(partition) === memberId) owned.delete(partition);
     }
-  }
-
-  #count(current: CurrentAssignment, change: number): void {
-    this.numMembers += change;
-    if (!isReconciled(current, this.#assignmentEpoch) && current.epoch !== AWAY_EPOCH) this.numUnsettled += change;
   }
 }

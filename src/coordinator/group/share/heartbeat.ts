@@ -94,9 +94,12 @@ export function shareHeartbeat(
   const needsState = lacksState(state, group, subscription.subscribedTopicNames);
   const longestMs = state.config.groupNumber(groupId, 'share.heartbeat.interval.ms');
   // A member does not depend on the steps of others.
-  const heartbeatIntervalMs = state.pace.next(!needsState && current.epoch === epoch, longestMs);
+  const isAtTarget = current.epoch === epoch;
+  const heartbeatIntervalMs = state.pace.next(isAtTarget && !needsState ? 'stable' : 'initializing', longestMs);
+  // Members report no partitions: they acknowledge an assignment by sending its epoch. It is final once that is the group's epoch.
+  const isAcknowledged = isAtTarget && memberEpoch === current.epoch;
   // After an error, clients send all fields again and need the assignment again.
-  const isAssignmentSent = hasOtherPartitions || request.subscribedTopicNames !== null;
+  const isAssignmentSent = !isAcknowledged || request.subscribedTopicNames !== null;
   const assignment = isAssignmentSent ? { topicPartitions: toTopicPartitions(current.assigned) } : null;
   const answer = { memberId, memberEpoch: current.epoch, heartbeatIntervalMs, assignment };
   return { records, response: { answer, needsState } };

@@ -3,7 +3,15 @@ import { isDeepStrictEqual } from 'node:util';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { GroupRecord } from '../group-records.ts';
 import type { GroupState, GroupWrite } from '../group-state.ts';
-import { AWAY_EPOCH, areSamePartitions, JOINING_EPOCH, LEAVING_EPOCH } from '../modern/current-assignment.ts';
+import {
+  AWAY_EPOCH,
+  areSamePartitions,
+  type CurrentAssignment,
+  JOINING_EPOCH,
+  LEAVING_EPOCH,
+  MemberState,
+} from '../modern/current-assignment.ts';
+import type { MemberPhase } from '../modern/heartbeat-pace.ts';
 import { checkSize, senderOf } from '../modern/members.ts';
 import type { ModernRecord } from '../modern/modern-records.ts';
 import { nextMembers } from '../modern/targets.ts';
@@ -36,23 +44,24 @@ export function streamsHeartbeat(
   const { group, records: ofType } = groupFor(state, request);
   const records: ModernRecord[] = [];
   const turn = turnOf(state, group, request, client, records);
-  const { member, delay } = progress(state, group, turn, records);
+  const { epoch, member, delay } = progress(state, group, turn, records);
   streamsSessions.start(state, groupId, memberId, member.subscription);
   if (request.shutdownApplication) group.shutdownRequestedBy ??= memberId;
 
   const { config } = state;
   const { problem, missingTopics } = turn.topology;
   const longestIntervalMs = config.groupNumber(groupId, 'streams.heartbeat.interval.ms');
-  const isSettled = delay !== null || (records.length === 0 && group.isSettled && problem === null);
+  const phase = problem === null ? phaseOf(member.current, epoch, delay) : 'initializing';
   // Kafka Streams waits two intervals for missing source topics, and then stops (ADR 0047).
   const needsAdministrator = problem !== null && !isStatus(problem, 'MISSING_INTERNAL_TOPICS');
   const hasNewTasks = !areSamePartitions(turn.sender.member.current.assigned, member.current.assigned);
+  const isAcknowledged = group.acknowledge(memberId, turn.reported, member.current);
   // Members report their tasks when they join, and after a lost answer. Kafka does not repeat the tasks then (ADR 0047).
-  const areTasksSent = hasNewTasks || turn.reported !== null;
+  const areTasksSent = hasNewTasks || turn.reported !== null || !isAcknowledged;
   const answer = {
     memberId,
     memberEpoch: member.current.epoch,
-    heartbeatIntervalMs: needsAdministrator ? longestIntervalMs : roundInterval(state, isSettled, longestIntervalMs),
+    heartbeatIntervalMs: needsAdministrator ? longestIntervalMs : roundInterval(state, phase, longestIntervalMs),
     taskOffsetIntervalMs: config.groupNumber(groupId, 'streams.task.offset.interval.ms'),
     acceptableRecoveryLag: config.groupNumber(groupId, 'streams.acceptable.recovery.lag'),
     status: statusesOf(state, group, turn, delay, client),
@@ -62,9 +71,16 @@ export function streamsHeartbeat(
   return { records: [...ofType, ...records], response: { answer, missingTopics, longestIntervalMs } };
 }
 
-/** Kafka Streams logs each change of the interval, so the broker's pace is rounded to one digit. */
-function roundInterval({ pace }: GroupState, isSettled: boolean, longestMs: number): number {
-  return Math.min(Number(pace.next(isSettled, longestMs).toPrecision(1)), longestMs);
+function phaseOf(current: CurrentAssignment, epoch: number, delay: Status | null): MemberPhase {
+  if (current.state !== MemberState.STABLE) return 'reconciling';
+  return current.epoch === epoch || delay !== null ? 'stable' : 'initializing';
+}
+
+/** Kafka Streams logs each change of the interval, so it is rounded down to a few values. */
+function roundInterval({ pace }: GroupState, phase: MemberPhase, longestMs: number): number {
+  const intervalMs = pace.next(phase, longestMs);
+  const stepMs = phase === 'initializing' ? 100 : 500;
+  return intervalMs === longestMs ? longestMs : intervalMs - (intervalMs % stepMs);
 }
 
 /** The group. The first member creates it, or changes the type of an empty classic group. */

@@ -50,13 +50,13 @@ export function updatedDetails(old: MemberDetails, request: StreamsHeartbeat, cl
   return isDeepStrictEqual(updated, old) ? old : updated;
 }
 
-/** Adds the records of all changes. Returns the member as it is afterwards, and why it has to wait for an assignment. */
+/** Adds the records of all changes. Returns the group's epoch, the member as it is afterwards, and why it has to wait for an assignment. */
 export function progress(
   state: GroupState,
   group: StreamsGroup,
   turn: Turn,
   records: ModernRecord[],
-): { readonly member: StreamsMember; readonly delay: Status | null } {
+): { readonly epoch: number; readonly member: StreamsMember; readonly delay: Status | null } {
   const { groupId, records: make } = group;
   const { sender, details, topology, reported } = turn;
   const { memberId, subscription, current: before } = sender.member;
@@ -71,7 +71,7 @@ export function progress(
     records.push(make.currentRecord(groupId, memberId, current));
     streamsSessions.watchRevocation(state, groupId, member);
   }
-  return { member, delay: target.delay };
+  return { epoch, member, delay: target.delay };
 }
 
 /** Raises the group's epoch if the member, the topics or the configs have changed so that a new assignment is needed. */

@@ -19,13 +19,14 @@ describe('tasks', () => {
   it('move only after their owner has given them up', async () => {
     const { group } = await start();
     expect(await group.enter('a')).toMatchObject({ memberEpoch: 2, tasks: 'a0_0 a0_1', status: [] });
-    expect(await group.enter('b')).toMatchObject({ memberEpoch: 3, tasks: '', heartbeatIntervalMs: 100 });
+    expect(await group.enter('b')).toMatchObject({ memberEpoch: 3, tasks: '', heartbeatIntervalMs: 2500 });
     expect(await group.beat('a', 2)).toMatchObject({ memberEpoch: 2, tasks: 'a0_0' });
     await group.report('a', 2, 'a0_0 a0_1');
     expect(await group.beat('b', 3)).toMatchObject({ tasks: null });
     expect(await group.report('a', 2, 'a0_0')).toMatchObject({ memberEpoch: 3 });
     expect(await group.beat('b', 3)).toMatchObject({ tasks: 'a0_1' });
-    expect(await group.beat('b', 3)).toMatchObject({ tasks: null, heartbeatIntervalMs: 1000 });
+    await group.report('b', 3, 'a0_1');
+    expect(await group.beat('b', 3)).toMatchObject({ tasks: null, heartbeatIntervalMs: 2000 });
     expect(await group.describe()).toMatchObject({ groupState: 'Stable', groupEpoch: 3, assignorName: 'sticky' });
   });
 
@@ -55,6 +56,20 @@ describe('tasks', () => {
     await group.report('a', 2, 'a0_0');
     await group.beat('b', 3);
     expect(await group.report('b', 3, '')).toMatchObject({ tasks: 'a0_1' });
+  });
+
+  it('are resent until the member reports them in their roles', async () => {
+    const { group } = await start(ONE_STANDBY);
+    await group.enter('a');
+    await group.report('a', 2, 'a0_0 a0_1');
+    await group.enter('b');
+    await group.beat('a', 2);
+    expect(await group.beat('a', 2)).toMatchObject({ tasks: 'a0_0 s0_1' });
+    await group.report('a', 2, 'a0_0 s0_1');
+    expect(await group.beat('a', 3)).toMatchObject({ tasks: null });
+    await group.beat('b', 3);
+    await group.report('b', 3, 's0_0');
+    expect(await group.beat('b', 3)).toMatchObject({ tasks: 'a0_1 s0_0' });
   });
 
   it('are sent again if the lost answer took a task away that the member had not started yet', async () => {
