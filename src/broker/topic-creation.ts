@@ -73,6 +73,9 @@ export class TopicCreation implements TopicCreationPort {
       if (error !== null)
         throw new KafkaError('COORDINATOR_NOT_AVAILABLE', `${name}: ${error.message}`, { cause: error });
     }
+    // The image has a topic, or its new leaders, before this broker has opened the logs and elected the coordinators.
+    const { offset, topicsByName } = this.#options.image();
+    await this.#applied((image) => image.offset >= offset || image.topicsByName.get(name) === topicsByName.get(name));
     await this.#options.coordinators.loaded();
   }
 
@@ -96,21 +99,22 @@ export class TopicCreation implements TopicCreationPort {
     const error = await this.#refusalOf(topic);
     // Another broker or client created it meanwhile.
     if (error === null || error.error === 'TOPIC_ALREADY_EXISTS') {
-      await this.#known(name);
+      // The controller of another node may answer before this broker knows the topic.
+      await this.#applied(({ topicsByName }) => topicsByName.has(name));
       return { name, error: null };
     }
     this.#warn(name, error);
     return { name, error };
   }
 
-  /** The controller of another node may answer before this broker knows the topic. Somebody may delete it again meanwhile. */
-  async #known(name: string): Promise<void> {
+  /** Waits for a limited time, because a topic may be deleted again meanwhile. */
+  async #applied(isAwaited: (image: MetadataImage) => boolean): Promise<void> {
     const { clock, applied } = this.#options;
     let timer: Timer | undefined;
     const late = new Promise<void>((resolve) => {
       timer = clock.after(KNOWN_WITHIN_MS, resolve);
     });
-    await Promise.race([applied(({ topicsByName }) => topicsByName.has(name)), late]);
+    await Promise.race([applied(isAwaited), late]);
     timer?.cancel();
   }
 

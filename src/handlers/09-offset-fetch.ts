@@ -5,6 +5,7 @@ import { offsetFetchRequest, offsetFetchResponse } from '../../protocol/schema/0
 import type { Decoded } from '../../protocol/schema/table.ts';
 import { ZERO_UUID } from '../../protocol/wire/uuid-text.ts';
 import type { FetchedOffset, GroupReader, TopicPartitionOfGroup } from '../coordinator/group/requests.ts';
+import { GROUP_METADATA_TOPIC } from '../coordinator/internal-topics.ts';
 import { AclOperation } from '../metadata/image/acls.ts';
 import { groupForbidden, mayDoToGroup, mayDoToTopic } from './access/access.ts';
 import type { BrokerContext } from './context.ts';
@@ -116,8 +117,15 @@ async function fetchOffsets(
   requireStable: boolean,
   broker: BrokerContext,
 ): Promise<FetchedOffset[]> {
+  const fetch = () => broker.groups.fetchOffsets(group.groupId, partitions, requireStable, group);
   try {
-    return await broker.groups.fetchOffsets(group.groupId, partitions, requireStable, group);
+    return await fetch().catch(async (failure: unknown) => {
+      if (toKafkaError(failure).error !== 'NOT_COORDINATOR') throw failure;
+      // Another broker may have named this one as the coordinator before it has applied that metadata. librdkafka does not
+      // retry after NOT_COORDINATOR: a consumer with assign() would never start.
+      await broker.topics.ensureInternal(GROUP_METADATA_TOPIC);
+      return fetch();
+    });
   } catch (failure) {
     const { error, message } = toKafkaError(failure);
     // Consumers before 3.9 do not retry COORDINATOR_NOT_AVAILABLE here. NOT_COORDINATOR makes them look up the

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import { ErrorCode } from '../../protocol/errors.ts';
 import * as api from '../support/apis.ts';
-import { startTestBroker } from '../support/test-broker.ts';
+import { startTestBroker, WITH_CONTROLLER } from '../support/test-broker.ts';
 import { NEVER_MS } from '../support/timeouts.ts';
 
 const UNKNOWN_ID = 'bWlzc2luZ21pc3NpbmdtaQ';
@@ -44,8 +44,10 @@ it('OffsetCommit to a group that is not there is ILLEGAL_GENERATION before versi
 });
 
 it('OffsetFetch has an error of the whole where each version has a place for it', async () => {
-  // Nobody has asked for a coordinator yet, so there is none.
-  const client = await (await startTestBroker()).connect();
+  // The coordinator's topic cannot be created, so there is none.
+  const client = await (
+    await startTestBroker({ ...WITH_CONTROLLER, 'offsets.topic.replication.factor': '3' })
+  ).connect();
   const request = { groupId: 'g', topics: [{ name: 'orders', partitionIndexes: [4] }] };
   const partition = { partitionIndex: 4, committedOffset: -1, metadata: '', errorCode: ErrorCode.NOT_COORDINATOR };
   expect((await client.request(api.offsetFetch, 1, request)).topics).toMatchObject([{ partitions: [partition] }]);
