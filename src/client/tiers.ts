@@ -27,13 +27,13 @@ export interface TopicTiers {
   }[];
 }
 
-/** Undefined, without a request, if the topic's own configs do not say that it is tiered. */
+/** Undefined, without a request, if the topic is not tiered. `configs` must include those that have their default. */
 export async function topicTiers(
   cluster: Cluster,
   { name, partitions }: TopicMetadata,
-  configs: Readonly<Record<string, string | null>> | null,
+  configs: readonly { readonly name: string; readonly value: string | null }[],
 ): Promise<TopicTiers | undefined> {
-  if (configs?.['remote.storage.enable'] !== 'true') return undefined;
+  if (!configs.some((each) => each.name === 'remote.storage.enable' && each.value === 'true')) return undefined;
   const topic = name ?? '';
   const places = partitions.map(({ partitionIndex: partition }) => ({ topic, partition }));
   const [{ found: localStarts }, { found: lastRemotes }, sizes, reports] = await Promise.all([

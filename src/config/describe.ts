@@ -8,6 +8,7 @@ import { topicSynonyms } from './catalogue/topic-synonyms.ts';
 import { clientMetricsCatalogue } from './client-metrics-config.ts';
 import { groupDefault, groupKeys, groupSynonym } from './group-config.ts';
 import { defaultText, findBrokerKey, findThrottleKey } from './settings.ts';
+import { isStoredDefault } from './tiered-storage.ts';
 import { brokerDefault } from './topic-config.ts';
 import { parseValue } from './value.ts';
 import { ruleOf } from './value-rules.ts';
@@ -71,7 +72,8 @@ export function describeTopicConfigs(
     const value = text === null ? null : parseValue(name, key, text).text;
     const synonym = topicSynonyms[name]?.[0];
     const inherited = synonym === undefined ? [] : synonymsOf(broker, dynamic, synonym, false);
-    const own = override === undefined ? [] : [{ name, value, source: ConfigSource.TOPIC_CONFIG }];
+    const isOwn = override !== undefined && !isStoredDefault(name, override);
+    const own = isOwn ? [{ name, value, source: ConfigSource.TOPIC_CONFIG }] : [];
     entries.push(entry(name, key, value, [...own, ...inherited], false));
   }
   return entries;

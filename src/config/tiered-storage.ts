@@ -9,6 +9,16 @@ import { splitList } from './value.ts';
 
 export const REMOTE_METADATA_TOPIC = '__remote_log_metadata';
 export const REMOTE_STORAGE_ENABLE = 'remote.storage.enable';
+/**
+ * The stored value of `remote.storage.enable` if it comes from the broker's default, not from the user. Kafka ignores the case of
+ * booleans, so it reads `true` (ADR 0073).
+ */
+export const TIERED_BY_DEFAULT = 'tRuE';
+
+/** Whether a stored topic config stands for a default of the broker. */
+export function isStoredDefault(name: string, value: string | undefined): boolean {
+  return name === REMOTE_STORAGE_ENABLE && value === TIERED_BY_DEFAULT;
+}
 
 /** A topic's effective value in Kafka's notation. */
 export type TopicText = (name: keyof typeof topicKeys) => string;
@@ -63,10 +73,30 @@ function isCompacted(text: TopicText): boolean {
  * Throws INVALID_CONFIG with Kafka's message (`LogConfig.validateTopicLogConfigValues`).
  * @param wasTiered whether the topic has `remote.storage.enable` before the change
  */
-export function validateTiering(broker: BrokerConfig, topic: string, text: TopicText, wasTiered: boolean): void {
+export function validateTiering(
+  broker: BrokerConfig,
+  topic: string,
+  text: TopicText,
+  { overrides, wasTiered }: { readonly overrides: ReadonlyMap<string, string>; readonly wasTiered: boolean },
+): void {
+  const isByDefault = wasTiered && overrides.get(REMOTE_STORAGE_ENABLE) === TIERED_BY_DEFAULT;
+  const limits = isByDefault ? withoutBrokerLimits(text, overrides) : text;
   const fault =
-    text(REMOTE_STORAGE_ENABLE) === 'true' ? faultOfTiered(broker, topic, text) : faultOfLocal(text, wasTiered);
-  if (fault !== undefined) throw new KafkaError('INVALID_CONFIG', fault);
+    text(REMOTE_STORAGE_ENABLE) === 'true' ? faultOfTiered(broker, topic, text, limits) : faultOfLocal(text, wasTiered);
+  if (fault !== undefined) throw new KafkaError('INVALID_CONFIG', isByDefault ? `${fault} ${TIERED_BY_BROKER}` : fault);
+}
+
+const TIERED_BY_BROKER =
+  'The topic is tiered because the broker has samsa.remote.storage. To end that and delete its remote data, set ' +
+  '`remote.storage.enable=false,remote.log.delete.on.disable=true`.';
+
+/** A user who did not ask for tiering may set a retention below the broker's limits for tiered topics. The total retention wins. */
+function withoutBrokerLimits(text: TopicText, overrides: ReadonlyMap<string, string>): TopicText {
+  return (name) => {
+    if (overrides.has(name)) return text(name);
+    if (name.startsWith('local.retention.')) return String(AS_RETENTION);
+    return name.startsWith('remote.copy.lag.') ? '0' : text(name);
+  };
 }
 
 /** The broker's defaults for local retention must fit its total retention. Throws `ConfigError`. */
@@ -84,7 +114,7 @@ function faultOfLocal(text: TopicText, wasTiered: boolean): string | undefined {
   );
 }
 
-function faultOfTiered(broker: BrokerConfig, topic: string, text: TopicText): string | undefined {
+function faultOfTiered(broker: BrokerConfig, topic: string, text: TopicText, limits: TopicText): string | undefined {
   if (!allowsTieredTopics(broker)) {
     return 'Tiered Storage functionality is disabled in the broker. Topic cannot be configured with remote log storage.';
   }
@@ -95,7 +125,7 @@ function faultOfTiered(broker: BrokerConfig, topic: string, text: TopicText): st
   const differing = UNITS.find(
     (unit) => localRetention(text, unit) !== Math.max(Number(text(`retention.${unit}`)), NO_LIMIT),
   );
-  const fault = faultOfLimits(text);
+  const fault = faultOfLimits(limits);
   if (fault !== undefined || differing === undefined || text('remote.log.copy.disable') !== 'true') return fault;
   return (
     `When \`remote.log.copy.disable\` is set to true, the \`local.retention.${differing}\` and \`retention.${differing}\` must ` +

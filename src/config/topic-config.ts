@@ -12,6 +12,7 @@ import type { Settings } from './settings.ts';
 import {
   allowsTieredTopics,
   REMOTE_STORAGE_ENABLE,
+  TIERED_BY_DEFAULT,
   type TopicText,
   tieringOf,
   validateTiering,
@@ -141,7 +142,7 @@ export function validateTopicConfigs(
     );
   }
   const wasTiered = topicTexts(broker.settings, before)(REMOTE_STORAGE_ENABLE) === 'true';
-  validateTiering(broker, topic, topicTexts(broker.settings, overrides), wasTiered);
+  validateTiering(broker, topic, topicTexts(broker.settings, overrides), { overrides, wasTiered });
 }
 
 /**
@@ -153,9 +154,8 @@ export function newTopicOverrides(
   topic: string,
   wanted: ReadonlyMap<string, string>,
 ): ReadonlyMap<string, string> {
-  if (!allowsTieredTopics(broker) || !broker.samsaRemoteStorageForNewTopics) return wanted;
-  if (wanted.has(REMOTE_STORAGE_ENABLE) || topic.startsWith('__')) return wanted;
-  const tiered = new Map([...wanted, [REMOTE_STORAGE_ENABLE, 'true']]);
+  if (wanted.has(REMOTE_STORAGE_ENABLE) || !isTieredByDefault(broker, topic)) return wanted;
+  const tiered = new Map([...wanted, [REMOTE_STORAGE_ENABLE, TIERED_BY_DEFAULT]]);
   try {
     validateTopicConfigs(broker, tiered, { topic });
     return tiered;
@@ -164,6 +164,28 @@ export function newTopicOverrides(
     // A user who sets limits for tiering wants to hear why they do not work.
     return [...wanted.keys()].some((name) => /^(local\.retention|remote\.copy)\./.test(name)) ? tiered : wanted;
   }
+}
+
+/**
+ * The value to store if a change removes a topic's config; null for most. A tiered topic returns to the broker's default, unless the user
+ * enabled tiering and now ends it the way Kafka allows.
+ * @param after the topic's configs after the change
+ */
+export function storedTopicDefault(
+  broker: BrokerConfig,
+  topic: string,
+  key: string,
+  { before, after }: { readonly before: ReadonlyMap<string, string>; readonly after: ReadonlyMap<string, string> },
+): string | null {
+  if (key !== REMOTE_STORAGE_ENABLE) return null;
+  if (before.get(key) === TIERED_BY_DEFAULT) return TIERED_BY_DEFAULT;
+  const wasTiered = topicTexts(broker.settings, before)(key) === 'true';
+  const mayEnd = after.get('remote.log.delete.on.disable')?.trim().toLowerCase() === 'true';
+  return wasTiered && !mayEnd && isTieredByDefault(broker, topic) ? TIERED_BY_DEFAULT : null;
+}
+
+function isTieredByDefault(broker: BrokerConfig, topic: string): boolean {
+  return allowsTieredTopics(broker) && broker.samsaRemoteStorageForNewTopics && !topic.startsWith('__');
 }
 
 function checkValue(name: string, key: ConfigKey, value: string): void {

@@ -56,7 +56,8 @@ function viewOf(config: DescribedConfig, level: Level): ConfigView {
     value: (isForAll ? null : config.value) ?? first?.value ?? fallback,
     source: first?.source ?? 'default',
     isSet,
-    inherited: values[isSet ? 1 : 0]?.value ?? fallback,
+    // A default may have no synonym, and differ from the catalogue's: `remote.storage.enable` (ADR 0073).
+    inherited: values[isSet ? 1 : 0]?.value ?? (isSet || of === 'broker' ? null : config.value) ?? fallback,
     // Kafka calls the keys of listeners read-only, although they can be changed.
     isReadOnly: isForAll ? !isSet && key?.update !== 'cluster-wide' : !isSet && config.readOnly,
     isSecret,

@@ -54,6 +54,12 @@ export interface ControllerConfig {
   ): void;
   /** The configs that a new topic gets if its creator names `wanted`. Default: `wanted`. */
   newTopicConfigs?(name: string, wanted: ReadonlyMap<string, string>): ReadonlyMap<string, string>;
+  /** The value to store if a change removes `key` from a topic. Default: null, which stores none. */
+  storedTopicDefault?(
+    name: string,
+    key: string,
+    change: { readonly before: ReadonlyMap<string, string>; readonly after: ReadonlyMap<string, string> },
+  ): string | null;
   /** Whether a config is a list. APPEND and SUBTRACT work only with lists. */
   isListConfig(resourceType: number, key: string): boolean;
   /** The value if a resource does not set `key`. APPEND and SUBTRACT start from it. */

@@ -54,7 +54,9 @@ it.each([
   ['orders', {}, ['samsa.remote.storage.for.new.topics=false'], undefined],
   ['__share_group_state', {}, [], undefined],
 ])('a new topic %s with %o on a broker with %o has remote.storage.enable=%s', (topic, configs, set, expected) => {
-  expect(newTopicOverrides(brokerWith(...set), topic, mapOf(configs)).get('remote.storage.enable')).toBe(expected);
+  const stored = newTopicOverrides(brokerWith(...set), topic, mapOf(configs)).get('remote.storage.enable');
+  // As Kafka reads it: `Boolean.parseBoolean` ignores case, but does not trim.
+  expect(stored?.toLowerCase()).toBe(expected);
 });
 
 it('a broker does not start with a local retention above the total one', () => {

@@ -24,6 +24,7 @@ import {
   findTopicKey,
   logConfigFor,
   newTopicOverrides,
+  storedTopicDefault,
   validateTopicConfigs,
 } from '../../config/topic-config.ts';
 import type { ListenerConfigChanges } from '../../handlers/context.ts';
@@ -102,6 +103,7 @@ export class ConfigView {
       growingTopics: growingTopics(this.#config),
       validateConfigs: (resourceType, name, configs, before) => this.#validate(resourceType, name, configs, before),
       newTopicConfigs: (name, wanted) => newTopicOverrides(this.current(), name, wanted),
+      storedTopicDefault: (name, key, change) => storedTopicDefault(this.current(), name, key, change),
       isListConfig: (resourceType, key) => catalogueKey(resourceType, key)?.type === 'LIST',
       defaultConfig: (resourceType, key) => {
         const { settings } = this.#config;
@@ -207,7 +209,7 @@ export class ConfigView {
     if (overrides.size === 0) return this.#describedTopic(NO_OVERRIDES);
     // Shows values as they were written. Only DescribeConfigs uses Kafka's notation, such as 0.0 for 0.
     return describeTopicConfigs(this.#config, overrides, this.#dynamic()).map((entry) =>
-      entry.isSensitive ? entry : { ...entry, value: overrides.get(entry.name) ?? entry.value },
+      entry.isSensitive || entry.isDefault ? entry : { ...entry, value: overrides.get(entry.name) ?? entry.value },
     );
   }
 

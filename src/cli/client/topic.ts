@@ -59,7 +59,7 @@ export async function describeTopics({ cluster, output }: Session, names: readon
   for (const topic of topics) {
     const configs = await configEntries(cluster, { type: ConfigResourceType.TOPIC, name: topic.name ?? '' });
     const plain = describe(topic, starts, ends, configs);
-    described.push({ ...plain, tiers: await topicTiers(cluster, topic, plain.configs) });
+    described.push({ ...plain, tiers: await topicTiers(cluster, topic, configs) });
   }
   output.json(described);
   if (output.isJson) return;

@@ -138,7 +138,8 @@ async function describe(client: LocalClient, name: string): Promise<FromSchema<t
     client.listOffsets(name, indexes, LATEST),
     configsOf(client, name),
   ]);
-  const tiers = await topicTiers(client.cluster, topic, configs);
+  const tiers = await topicTiers(client.cluster, topic, configs ?? []);
+  const own = configs?.filter(({ configSource }) => configSource === SET_FOR_TOPIC);
   return {
     ...summary(topic),
     partitions: partitions.map(({ partitionIndex, leaderId, replicaNodes, isrNodes }) => ({
@@ -149,18 +150,15 @@ async function describe(client: LocalClient, name: string): Promise<FromSchema<t
       earliest: earliest.get(partitionIndex) ?? null,
       latest: latest.get(partitionIndex) ?? null,
     })),
-    configs,
+    configs: own === undefined ? null : Object.fromEntries(own.map(({ name: key, value }) => [key, value])),
     ...(tiers === undefined ? {} : { tiers }),
   };
 }
 
 /** Null if the user may not see them. */
-async function configsOf(client: LocalClient, name: string): Promise<Record<string, string | null> | null> {
-  const configs = await describeConfigs(client.cluster, { type: ConfigResourceType.TOPIC, name }).catch((failure) => {
+function configsOf(client: LocalClient, name: string) {
+  return describeConfigs(client.cluster, { type: ConfigResourceType.TOPIC, name }).catch((failure) => {
     if (failure instanceof KafkaError && failure.error === 'TOPIC_AUTHORIZATION_FAILED') return null;
     throw failure;
   });
-  if (configs === null) return null;
-  const own = configs.filter(({ configSource }) => configSource === SET_FOR_TOPIC);
-  return Object.fromEntries(own.map(({ name: key, value }) => [key, value]));
 }

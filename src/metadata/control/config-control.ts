@@ -160,7 +160,8 @@ export function alterResource(
   config: ControllerConfig,
   change: ResourceChange,
 ): MetadataRecord[] {
-  const { resourceType, resourceName, changes, isNew } = change;
+  const { resourceType, resourceName, isNew } = change;
+  const changes = new Map(change.changes);
   const current = state.configs(resourceType, resourceName);
   checkResourceName(resourceType, resourceName);
   for (const value of changes.values()) {
@@ -175,6 +176,11 @@ export function alterResource(
   for (const [key, value] of changes) {
     if (value === null) after.delete(key);
     else after.set(key, value);
+  }
+  for (const key of resourceType === ConfigResource.TOPIC ? current.keys() : []) {
+    if (after.has(key)) continue;
+    const stored = config.storedTopicDefault?.(resourceName, key, { before: current, after }) ?? null;
+    if (stored !== null) for (const configs of [changes, after]) configs.set(key, stored);
   }
   config.validateConfigs(resourceType, resourceName, after, current);
   for (const [key, value] of changes) checkMinIsr(state, resourceType, resourceName, key, value);
