@@ -206,6 +206,10 @@ export const suites = {
     programs: ['http/fuzz.mjs'],
     short: 'EXAMPLES=10 SEED=1',
   },
+  'slow-link': {
+    does: 'groups, new topics and transactions of four clients behind a 500 ms round trip; `-- WORD` chooses cases',
+    programs: ['slow-link/slow-link.mjs'],
+  },
   oauth: {
     does: 'valid and invalid OAUTHBEARER tokens, raw and with three clients, beside Apache Kafka',
     programs: ['sasl/oauth.mjs'],

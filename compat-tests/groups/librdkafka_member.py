@@ -1,6 +1,6 @@
-"""ADDRESS GROUP TOPIC [key=value…]: the same as Member.java, with librdkafka."""
+"""ADDRESS GROUP TOPIC [key=value…]: the same as Member.java, with librdkafka. `assign=N` reads N partitions without joining."""
 
-from confluent_kafka import Consumer, KafkaException
+from confluent_kafka import Consumer, KafkaException, TopicPartition
 
 from member_events import address, group, is_leaving, settings, tell, topic
 
@@ -9,6 +9,7 @@ def telling(event):
     return lambda _consumer, partitions: tell(event, [each.partition for each in partitions])
 
 
+assigned = int(settings.pop("assign", 0))
 consumer = Consumer(
     {
         "bootstrap.servers": address,
@@ -19,7 +20,10 @@ consumer = Consumer(
         **settings,
     }
 )
-consumer.subscribe([topic], on_assign=telling("assigned"), on_revoke=telling("revoked"), on_lost=telling("lost"))
+if assigned:
+    consumer.assign([TopicPartition(topic, partition) for partition in range(assigned)])
+else:
+    consumer.subscribe([topic], on_assign=telling("assigned"), on_revoke=telling("revoked"), on_lost=telling("lost"))
 tell("joins", [])
 while not is_leaving.is_set():
     message = consumer.poll(0.1)

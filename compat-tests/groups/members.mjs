@@ -2,13 +2,17 @@
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { quickJvm } from '../support/jvm.mjs';
-import { folder, goBuild, groupsClassPath, pythonWith } from '../support/tools.mjs';
+import { folder, goBuild, groupsClassPath, npmInstall, pythonWith } from '../support/tools.mjs';
 
 /** The command of each client's member. It takes `ADDRESS GROUP TOPIC key=value…`. */
 const PROGRAMS = {
   java: () => ['java', ...quickJvm, '-Xmx96m', '-cp', groupsClassPath(), 'Member'],
   librdkafka: () => [pythonWith('librdkafka'), '-B', folder('groups', 'librdkafka_member.py')],
   'franz-go': () => [goBuild('franz-go'), 'member'],
+  kafkajs() {
+    npmInstall('kafkajs');
+    return [process.execPath, folder('kafkajs', 'member.mjs')];
+  },
   'kafka-python': () => [pythonWith('kafka-python'), '-B', folder('groups', 'kafka_python_member.py')],
 };
 

@@ -46,6 +46,7 @@ public final class Client {
         }
         boolean allPassed = true;
         for (Map.Entry<String, Callable<Void>> scenario : scenarios.entrySet()) {
+            if (!scenario.getKey().contains(System.getenv().getOrDefault("SCENARIO", ""))) continue;
             Future<Void> running = THREADS.submit(scenario.getValue());
             try {
                 running.get(60, TimeUnit.SECONDS);

@@ -1,9 +1,10 @@
-/** Runs a client's scenarios and says how each went, one line each: `ok NAME` or `not ok NAME: why`. */
+/** Runs a client's scenarios and says how each went, one line each: `ok NAME` or `not ok NAME: why`. `SCENARIO=TEXT` selects by name. */
 const limitMs = 60_000;
 
 export async function runScenarios(scenarios) {
   let failed = 0;
   for (const [name, scenario] of Object.entries(scenarios)) {
+    if (!name.includes(process.env.SCENARIO ?? '')) continue;
     try {
       await withLimit(scenario());
       console.log(`ok ${name}`);

@@ -7,21 +7,12 @@
 import { parseArgs } from 'node:util';
 import { ensureBuilt, ensureInstalled } from '../../scripts/bootstrap.mjs';
 import { startSamsa } from '../support/broker.mjs';
-import { quickJvm } from '../support/jvm.mjs';
 import { fresh } from '../support/scenarios.mjs';
 import { startService } from '../support/service.mjs';
-import { folder, goBuild, javaClassPath, npmInstall, pythonWith } from '../support/tools.mjs';
+import { npmInstall } from '../support/tools.mjs';
+import { programs } from './programs.mjs';
 import { readByAll, scenarios } from './scenarios.mjs';
 
-/** How each client's program is started, behind which the broker's address comes. */
-const programs = {
-  java: () => ['java', ...quickJvm, '-cp', javaClassPath(), 'Transactions'],
-  librdkafka: () => [pythonWith('librdkafka'), folder('librdkafka', 'transactions.py')],
-  'franz-go': () => [goBuild('franz-go'), 'transactions'],
-  sarama: () => [goBuild('sarama'), 'transactions'],
-  aiokafka: () => [pythonWith('aiokafka'), folder('aiokafka', 'transactions.py')],
-  kafkajs: () => [process.execPath, folder('kafkajs', 'transactions.mjs')],
-};
 const scenarioLimitMs = 60_000;
 
 const { values: options } = parseArgs({ options: { against: { type: 'string' }, only: { type: 'string' } } });

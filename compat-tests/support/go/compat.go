@@ -116,6 +116,9 @@ func serve(commands map[string]Command) {
 func run(scenarios []Scenario) {
 	failed := 0
 	for _, scenario := range scenarios {
+		if !strings.Contains(scenario.Name, os.Getenv("SCENARIO")) {
+			continue
+		}
 		outcome := make(chan error, 1)
 		go func() { outcome <- scenario.Run() }()
 		var err error

@@ -32,6 +32,8 @@ def run(scenarios):
     """Runs {name: function}; prints `ok NAME` or `not ok NAME: why`, and ends the process."""
     failed = False
     for name, scenario in scenarios.items():
+        if os.environ.get("SCENARIO", "") not in name:
+            continue
         # A thread each: one that hangs is left behind.
         pool = concurrent.futures.ThreadPoolExecutor(1)
         try:

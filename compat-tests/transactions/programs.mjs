@@ -1,0 +1,12 @@
+import { quickJvm } from '../support/jvm.mjs';
+import { folder, goBuild, javaClassPath, pythonWith } from '../support/tools.mjs';
+
+/** How each client's program is started, behind which the broker's address comes. */
+export const programs = {
+  java: () => ['java', ...quickJvm, '-cp', javaClassPath(), 'Transactions'],
+  librdkafka: () => [pythonWith('librdkafka'), folder('librdkafka', 'transactions.py')],
+  'franz-go': () => [goBuild('franz-go'), 'transactions'],
+  sarama: () => [goBuild('sarama'), 'transactions'],
+  aiokafka: () => [pythonWith('aiokafka'), folder('aiokafka', 'transactions.py')],
+  kafkajs: () => [process.execPath, folder('kafkajs', 'transactions.mjs')],
+};
