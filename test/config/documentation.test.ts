@@ -5,12 +5,19 @@ import { ACTED_ON, ACTED_ON_OF_TOPICS } from '../../src/config/acted-on.ts';
 import { STRUCTURED } from '../../src/config/broker-config.ts';
 import { topicSynonyms } from '../../src/config/catalogue/topic-synonyms.ts';
 import { groupKeys } from '../../src/config/group-config.ts';
+import { CAPPED_WHILE_UNSET, samsaDefaults } from '../../src/config/samsa-defaults.ts';
 import { findBrokerKey } from '../../src/config/settings.ts';
 import { propertiesFromEnvironment } from '../../src/config/sources/environment.ts';
 import { configurationDoc } from './configuration-doc.ts';
 
 test('docs/configuration.md says what the code does (vitest -u writes it anew)', async () => {
   await expect(configurationDoc()).toMatchFileSnapshot('../../docs/configuration.md');
+});
+
+test('docs/differences.md names every default that is not that of Kafka', () => {
+  const page = readFileSync(join(import.meta.dirname, '../../docs/differences.md'), 'utf8');
+  const keys = [...Object.keys(samsaDefaults), ...CAPPED_WHILE_UNSET];
+  expect(keys.filter((key) => !page.includes(`\`${key}\``))).toEqual([]);
 });
 
 test('every key that is listed as acted on is read somewhere', () => {
