@@ -17,8 +17,11 @@ const DURATION_MS = Number(values.minutes) * 60_000;
 /** Rounds that run concurrently. Each waits 10 s until the consumer behind HTTP has left its group. */
 const LANES = 12;
 const WINDOWS = 12;
-/** Between the second and the last third of the run. A leak of 1.3 KB per round exceeds the heap's limit in an hour. */
-const MAX_GROWTH_MB = { heap: 2, rss: 15 };
+/**
+ * Between the second and the last third of the run. Compiled code, which is on the heap, varies by megabytes. In an hour, a leak
+ * of 3 KB per round exceeds the heap's limit.
+ */
+const MAX_GROWTH_MB = { heap: 4, rss: 15 };
 const TIMEOUT_MS = 120_000;
 const MEMBER_ID_REQUIRED = 79;
 

@@ -12,6 +12,11 @@ const BYTES_AN_APPEND = 256;
 const MOST_BUFFERS = 16;
 /** The memory that small appends share grows with the tail up to this size. */
 const MOST_ROOM_BYTES = 4096;
+/**
+ * Coordinators write small batches to 150 partitions, which only followers read, and at once. Without followers these would
+ * slowly fill the whole budget.
+ */
+const MAX_UNREAD_COORDINATOR_APPENDS = 64;
 const NO_ROOM = Buffer.alloc(0);
 
 /** The memory that the tails of all logs share. */
@@ -66,6 +71,7 @@ export class TailCache {
   #sizeInBytes = 0;
   /** Appended since the last read. */
   #unreadBytes = 0;
+  #unreadCoordinatorAppends = 0;
   /** Memory for the next small appends. */
   #room = NO_ROOM;
   #roomUsed = 0;
@@ -88,10 +94,11 @@ export class TailCache {
    * Adds the batches `[baseOffset, nextOffset)`, which must follow the last ones. The caller may release the bytes
    * afterwards, but must not change them. If nobody reads the log, nothing is kept, so that producers use less memory.
    */
-  append(baseOffset: number, nextOffset: number, records: Buffer): void {
+  append(baseOffset: number, nextOffset: number, records: Buffer, isFromCoordinator = false): void {
     const { maxBytesPerLog, buffers } = this.#budget;
     this.#unreadBytes += records.length;
-    if (this.#unreadBytes > 2 * maxBytesPerLog) {
+    if (isFromCoordinator) this.#unreadCoordinatorAppends++;
+    if (this.#unreadBytes > 2 * maxBytesPerLog || this.#unreadCoordinatorAppends > MAX_UNREAD_COORDINATOR_APPENDS) {
       this.clear();
       return;
     }
@@ -162,6 +169,7 @@ export class TailCache {
    */
   read(from: number, bound: number, maxBytes: number, minOneMessage: boolean): TailRead | undefined {
     this.#unreadBytes = 0;
+    this.#unreadCoordinatorAppends = 0;
     const first = this.#pieces.at(0);
     if (first === undefined || from < first.baseOffset) return undefined;
     const records: Buffer[] = [];

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { BatchView } from '../../protocol/records/batch.ts';
 import { TailBudget, TailCache } from '../../src/log/tail-cache.ts';
-import { batch } from './fixture.ts';
+import { append, batch, openLog } from './fixture.ts';
 
 /** Batches of two records at these offsets, as one append. */
 function at(...baseOffsets: number[]): Buffer {
@@ -34,6 +34,18 @@ describe('TailCache', () => {
     expect(cache.read(12, 100, 1e6, true)).toBeUndefined();
     cache.append(14, 16, at(14));
     expect(cache.read(14, 100, 1e6, true)).toMatchObject({ sizeInBytes: SIZE, nextOffset: 16 });
+  });
+
+  it('drops the small appends of a coordinator that nobody reads, and keeps those that a follower reads', async () => {
+    const tailBudget = new TailBudget();
+    const { log } = await openLog({}, { tailBudget });
+    for (let count = 0; count < 100; count++) await append(log, batch(['a', 'b']), 'coordinator');
+    expect(tailBudget.usedBytes).toBe(0);
+    const followed = new TailCache(tailBudget);
+    for (let offset = 0; offset < 200; offset += 2) {
+      followed.append(offset, offset + 2, at(offset), true);
+      expect(followed.read(offset, 200, 1e6, true)?.nextOffset).toBe(offset + 2);
+    }
   });
 
   it('keeps the newest append even if it alone exceeds the limit, but not one of more than twice the limit', () => {

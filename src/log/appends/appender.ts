@@ -293,8 +293,9 @@ export class Appender {
    */
   #written(staged: StagedAppend[], bytes: number, segment: Segment): Promise<void> | undefined {
     segment.publish();
-    for (const { bytes: appended, info } of staged) {
-      if (appended !== null) this.#log.tail.append(info.baseOffset, info.lastOffset + 1, appended);
+    for (const { bytes: appended, info, pending } of staged) {
+      if (appended === null) continue;
+      this.#log.tail.append(info.baseOffset, info.lastOffset + 1, appended, pending.source.origin === 'coordinator');
     }
     const messages = this.#log.nextOffset - this.#log.logEndOffset;
     this.#log.logEndOffset = this.#log.nextOffset;
