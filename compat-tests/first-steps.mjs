@@ -33,7 +33,7 @@ try {
       console.log(`not ok ${page}: ${String(error?.stack ?? error).replaceAll('\n', ' | ')}`);
       process.exitCode = 1;
     }
-    rmSync(join(clone, 'data'), { recursive: true, force: true });
+    rmSync(join(clone, 'samsa-data'), { recursive: true, force: true });
   }
 } finally {
   rmSync(home, { recursive: true, force: true });

@@ -1,5 +1,5 @@
 /**
- * `npm start`: a broker on localhost:9092, HTTP on localhost:8082, data under ./data. `npm start -- --set key=value`
+ * `npm start`: a broker on localhost:9092, HTTP on localhost:8082, data under ./samsa-data. `npm start -- --set key=value`
  * passes options on.
  */
 import { join } from 'node:path';

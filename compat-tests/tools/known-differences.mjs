@@ -73,7 +73,7 @@ export const knownDifferences = [
             'DEFAULT_CONFIG:group.initial.rebalance.delay.ms=0',
           )
           .replace('DEFAULT_CONFIG:listeners=PLAINTEXT://:9092', 'DEFAULT_CONFIG:listeners=PLAINTEXT://localhost:9092')
-          .replace(/(?<=log\.dir=)\/tmp\/kafka-logs/g, './data')
+          .replace(/(?<=log\.dir=)\/tmp\/kafka-logs/g, './samsa-data')
           .replace(/(?<=metadata\.max\.idle\.interval\.ms=)500/g, '0')
           .replace(/(?<=node\.id=1 .*)(?<=STATIC_BROKER_CONFIG:node\.id=1)}/, ', DEFAULT_CONFIG:node.id=1}')
           .replace(

@@ -58,7 +58,7 @@ export async function firstStart(
  * are other nodes, even those on this machine. Otherwise it may have another name of this machine.
  */
 export async function otherControllers(
-  { quorumBootstrapServers }: BrokerConfig,
+  { quorumBootstrapServers }: Pick<BrokerConfig, 'quorumBootstrapServers'>,
   own: readonly ControllerAddress[],
   network: Pick<Network, 'isOwnHost'>,
 ): Promise<ControllerAddress[]> {

@@ -11,6 +11,7 @@ import { rootLogLevel } from '../config/log-level.ts';
 import { authorizerConfig } from '../config/security/authorizer-config.ts';
 import { lockDirectories } from '../log/directories/directory-lock.ts';
 import { DiskRoom } from '../log/directories/disk-room.ts';
+import { refuseForeignContent } from '../metadata/directories/foreign-content.ts';
 import type { MetadataImage } from '../metadata/image/image.ts';
 import { securityRecords } from '../metadata/image/security-records.ts';
 import type { BoundListener } from '../net/connection.ts';
@@ -162,8 +163,10 @@ export async function openNode(
     logger: loggers.named('samsa.network'),
     whereHttpIs: whereHttpIs(config),
   });
+  const directories = [...config.logDirs, config.metadataLogDir];
+  refuseForeignContent(fs, directories);
   // Lock first: two nodes would destroy each other's data.
-  const locked = await lockDirectories([...config.logDirs, config.metadataLogDir], fs, logger);
+  const locked = await lockDirectories(directories, fs, logger);
   running.add('locks', () => locked.release());
   const usableDirs = usableLogDirs(config, locked.failed, logger);
   const roomOptions = { fs, clock, reserveBytes: config.samsaLogDirReserveBytes, logger: loggers.named('samsa.log') };

@@ -3,10 +3,10 @@
  * `kafka-storage`.
  */
 import { clusterIdOf, otherControllers } from '../broker/first-start.ts';
-import type { BrokerConfig } from '../config/broker-config.ts';
 import { ConfigError } from '../config/config-error.ts';
-import { loadBrokerConfig } from '../config/load-broker-config.ts';
+import { loadStorageConfig, type StorageConfig } from '../config/load-broker-config.ts';
 import { DirectoryInUseError, LOCK_FILE, lockDirectories } from '../log/directories/directory-lock.ts';
+import { refuseForeignContent } from '../metadata/directories/foreign-content.ts';
 import { formatDirectories, type InitialQuorum } from '../metadata/directories/format.ts';
 import { DirectoryError, type MetaProperties, readMetaProperties } from '../metadata/directories/meta-properties.ts';
 import { voterAt } from '../metadata/directories/write-metadata.ts';
@@ -28,6 +28,7 @@ import { parseScramArgument } from './scram-argument.ts';
 export interface StorageOptions {
   readonly file: string | undefined;
   readonly set: readonly string[];
+  readonly defaults?: readonly string[];
   readonly env: NodeJS.ProcessEnv;
   readonly stdout: { write(text: string): unknown };
   readonly stderr: { write(text: string): unknown };
@@ -47,7 +48,7 @@ export interface FormatArguments {
 /** Resolves with the exit code. */
 export function format(options: StorageOptions, given: FormatArguments): Promise<number> {
   return sayingWhy(options, async () => {
-    const { config } = loadBrokerConfig({ files: files(options), set: options.set, env: options.env });
+    const config = configOf(options);
     const { releaseVersion: release } = given;
     const metadataVersion = release === undefined ? NEW_CLUSTER_VERSION : metadataVersionLevel(release);
     if (metadataVersion === undefined) {
@@ -85,9 +86,10 @@ export function format(options: StorageOptions, given: FormatArguments): Promise
  * Locks the directories and runs `work`, so that neither a broker nor another `format` uses them. Creates missing
  * directories, and removes them again if `work` fails.
  */
-async function heldAlone<T>(config: BrokerConfig, work: () => Promise<T>): Promise<T> {
+async function heldAlone<T>(config: StorageConfig, work: () => Promise<T>): Promise<T> {
   const fs = new NodeFileSystem();
   const paths = [...new Set([config.metadataLogDir, ...config.logDirs])];
+  refuseForeignContent(fs, paths);
   const isThere = await Promise.all(paths.map((path) => fs.exists(path)));
   // Lock existing directories first, so that nothing is created if one is in use.
   const there = await lockDirectories(
@@ -128,7 +130,7 @@ async function takeAway(path: string, fs: NodeFileSystem): Promise<void> {
 /** Prints what `kafka-storage info` prints. The exit code is 1 if the broker cannot start with these directories. */
 export function info(options: StorageOptions): Promise<number> {
   return sayingWhy(options, async () => {
-    const { config } = loadBrokerConfig({ files: files(options), set: options.set, env: options.env });
+    const config = configOf(options);
     const fs = new NodeFileSystem();
     const paths = [...new Set([config.metadataLogDir, ...config.logDirs])];
     const problems: string[] = [];
@@ -175,19 +177,19 @@ async function sayingWhy({ stderr }: StorageOptions, run: () => Promise<number>)
   }
 }
 
-function files({ file }: StorageOptions): string[] {
-  return file === undefined ? [] : [file];
+function configOf({ file, set, defaults = [], env }: StorageOptions): StorageConfig {
+  return loadStorageConfig({ files: file === undefined ? [] : [file], set, defaults, env });
 }
 
 /** The address at which other controllers reach this one. A node without a listener for them has a placeholder. */
 function controllerEndpoint({
   controllerEndpoints: [endpoint],
   controllerListenerNames: [name = 'CONTROLLER'],
-}: BrokerConfig) {
+}: StorageConfig) {
   return { name, host: endpoint?.host ?? 'localhost', port: endpoint?.port || 9093 };
 }
 
-async function initialQuorum(config: BrokerConfig, given: FormatArguments): Promise<InitialQuorum> {
+async function initialQuorum(config: StorageConfig, given: FormatArguments): Promise<InitialQuorum> {
   const { standalone = false, initialControllers } = given;
   const isStatic = config.quorumVoters.length > 0;
   const flag = standalone || typeof initialControllers === 'string' || initialControllers === false;

@@ -36,6 +36,7 @@ interface StartArguments {
 
 interface StorageArguments {
   readonly set: string[];
+  readonly default: string[];
   readonly config?: string;
 }
 
@@ -50,7 +51,7 @@ const program = new Command('samsa')
 
 program
   .command('start')
-  .description('start a broker, with its data in ./data unless configured otherwise')
+  .description('start a broker, with its data in ./samsa-data unless configured otherwise')
   .argument('[server.properties]', "a configuration file in Kafka's format")
   .option('-s, --set <key=value>', 'a configuration value; wins over the file and KAFKA_* variables', collect, [])
   .option('--default <key=value>', 'a configuration value for a key that nothing else sets', collect, [])
@@ -101,6 +102,7 @@ program
   .argument('[server.properties]', "a configuration file in Kafka's format")
   .option('-c, --config <file>', 'the same')
   .option('--set <key=value>', 'a configuration value; wins over the file and KAFKA_* variables', collect, [])
+  .option('--default <key=value>', 'a configuration value for a key that nothing else sets', collect, [])
   .option('-t, --cluster-id <id>', 'the cluster id (default: random)')
   .option('-s, --standalone', 'this node is the only first voter (default)')
   .option('-I, --initial-controllers <list>', 'the first voters: id@host:port:directory-id, separated by commas')
@@ -109,11 +111,16 @@ program
   .option('-f, --feature <name=level>', 'the level of one feature', collect, [])
   .option('-S, --add-scram <credential>', "a user: 'SCRAM-SHA-256=[name=alice,password=alice-secret]'", collect, [])
   .option('-g, --ignore-formatted', 'skip directories that are formatted instead of failing')
-  .action(async (file: string | undefined, { set, config, ...given }: StorageArguments & FormatArguments) => {
-    const { format } = await import('./format.ts');
-    const { env, stdout, stderr } = process;
-    process.exitCode = await format({ file: config ?? file, set, env, stdout, stderr }, given);
-  });
+  .action(
+    async (
+      file: string | undefined,
+      { set, default: defaults, config, ...given }: StorageArguments & FormatArguments,
+    ) => {
+      const { format } = await import('./format.ts');
+      const { env, stdout, stderr } = process;
+      process.exitCode = await format({ file: config ?? file, set, defaults, env, stdout, stderr }, given);
+    },
+  );
 
 program
   .command('info')
@@ -121,10 +128,11 @@ program
   .argument('[server.properties]', "a configuration file in Kafka's format")
   .option('-c, --config <file>', 'the same')
   .option('--set <key=value>', 'a configuration value; wins over the file and KAFKA_* variables', collect, [])
-  .action(async (file: string | undefined, { set, config }: StorageArguments) => {
+  .option('--default <key=value>', 'a configuration value for a key that nothing else sets', collect, [])
+  .action(async (file: string | undefined, { set, default: defaults, config }: StorageArguments) => {
     const { info } = await import('./format.ts');
     const { env, stdout, stderr } = process;
-    process.exitCode = await info({ file: config ?? file, set, env, stdout, stderr });
+    process.exitCode = await info({ file: config ?? file, set, defaults, env, stdout, stderr });
   });
 
 program

@@ -17,8 +17,11 @@ import { splitList } from './value.ts';
 const structuredKeys: ReadonlySet<string> = new Set(STRUCTURED);
 const PLAIN_FIELDS = ACTED_ON.filter((key) => !structuredKeys.has(key)).map((key) => [camelCase(key), key] as const);
 
-/** Throws `ConfigError` for the first mistake. */
-export function buildBrokerConfig(settings: Settings, clusterId: string | null): BrokerConfig {
+/**
+ * Throws `ConfigError` for the first mistake.
+ * @param authenticates false only for a `StorageConfig`
+ */
+export function buildBrokerConfig(settings: Settings, clusterId: string | null, authenticates = true): BrokerConfig {
   const plain = plainFields(settings);
   checkLimits(plain, settings);
   checkLocalRetention(settings, topicTexts(settings));
@@ -26,7 +29,7 @@ export function buildBrokerConfig(settings: Settings, clusterId: string | null):
   const ownDir = settings.text('metadata.log.dir');
   const metadataLogDir = ownDir ? resolve(ownDir) : logDirs[0]!;
   const quorum = quorumConfig(settings);
-  const listeners = buildListeners(settings, quorum, hostname);
+  const listeners = buildListeners(settings, quorum, hostname, authenticates);
   const httpListeners = parseHttpListeners(splitList(settings.text('http.listeners') ?? ''));
   const ofRegistry = splitList(settings.text('schema.registry.listeners') ?? '');
   const hasRegistry = quorum.roles.broker && plain.schemaRegistry !== 'off';
@@ -37,7 +40,7 @@ export function buildBrokerConfig(settings: Settings, clusterId: string | null):
     ...listeners,
     httpListeners,
     schemaRegistryListeners,
-    httpAuthentication: servesHttp ? httpAuthentication(settings, listeners) : null,
+    httpAuthentication: servesHttp && authenticates ? httpAuthentication(settings, listeners) : null,
     logDirs: quorum.roles.broker ? logDirs : [metadataLogDir],
     cordonedLogDirs: cordonedLogDirectories(settings, logDirs),
     metadataLogDir,

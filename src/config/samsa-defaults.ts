@@ -20,7 +20,10 @@ export const samsaDefaults: Readonly<Partial<Record<BrokerKey, SamsaDefault>>> =
     value: 'PLAINTEXT://localhost:9092',
     why: 'A broker without configuration is reachable from this machine only (IPv4 and IPv6).',
   },
-  'log.dir': { value: './data', why: 'The system empties /tmp.' },
+  'log.dir': {
+    value: './samsa-data',
+    why: 'The system empties /tmp. A `./data` that Samsa has used before stays in use.',
+  },
   'metadata.max.idle.interval.ms': {
     value: '0',
     why: 'Kafka writes two records a second, so that metrics show whether the quorum works. An idle Samsa writes nothing.',

@@ -1,5 +1,6 @@
 /** Opens a broker's logs with their shared resources: memory, open files, indexes, and the speed of each disk. */
-import type { KafkaError } from '../../protocol/errors.ts';
+import { KafkaError } from '../../protocol/errors.ts';
+import { isOfFileSystem } from '../platform/files/file-system.ts';
 import { RepeatedWarnings } from '../platform/logging/repeated-warnings.ts';
 import type { Random } from '../platform/random.ts';
 import type { Executor } from '../platform/workers/executor.ts';
@@ -12,6 +13,7 @@ import {
   type TopicPartition,
 } from './directories/file-names.ts';
 import type { LogDirectory } from './directories/log-directory.ts';
+import { contentOf } from './directories/log-files.ts';
 import type { LogManagerOptions } from './directories/log-manager-options.ts';
 import { Log } from './log.ts';
 import { IndexCache } from './segments/index-cache.ts';
@@ -67,6 +69,23 @@ export class LogOpener {
 
   get openFiles(): number {
     return this.#openFiles.count;
+  }
+
+  /** Rejects with KAFKA_STORAGE_ERROR if another program's directory has the name that the log needs in `home`. */
+  async checkVacant(topicPartition: TopicPartition, home: LogDirectory): Promise<void> {
+    const { fs } = this.#options;
+    const path = pathOf(topicPartition, home);
+    try {
+      if (!(await fs.exists(path)) || contentOf(fs, path) !== 'foreign') return;
+    } catch (error) {
+      if (!isOfFileSystem(error)) throw error;
+      // The next write finds out whether the disk has failed.
+      return;
+    }
+    throw new KafkaError(
+      'KAFKA_STORAGE_ERROR',
+      `${path} exists and is not a log, so the partition cannot be stored there: move it out of the log directory and restart the broker`,
+    );
   }
 
   /** Creates the directory of a new log. Rejects with file system errors. */

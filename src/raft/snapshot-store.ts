@@ -26,9 +26,9 @@ export interface SnapshotStore {
 }
 
 const NAME = /^(\d{20})-(\d{10})\.checkpoint$/;
-const PARTIAL = /\.checkpoint\.part$/;
+const PARTIAL = /^\d{20}-\d{10}-?\d*\.checkpoint\.part$/;
 /** Kafka renames a snapshot before it deletes it. */
-const DELETED = /\.checkpoint\.deleted$/;
+const DELETED = /^\d{20}-\d{10}\.checkpoint\.deleted$/;
 
 export function sameSnapshot(a: OffsetAndEpoch, b: OffsetAndEpoch): boolean {
   return a.endOffset === b.endOffset && a.epoch === b.epoch;

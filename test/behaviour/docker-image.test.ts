@@ -4,7 +4,7 @@ import { chmodSync, cpSync, existsSync, mkdtempSync, readFileSync, rmSync, symli
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { isStart, runFirstScripts, startArguments } from '../../docs/deploy/image/container.mjs';
+import { commandArguments, isStart, runFirstScripts, startArguments } from '../../docs/deploy/image/container.mjs';
 import { container } from '../support/container.ts';
 import { startTestBroker } from '../support/test-broker.ts';
 
@@ -28,9 +28,23 @@ describe('a start', () => {
     expect(args).toMatch(/ --set a=b$/);
   });
 
+  test('uses the same log directory as format and info', () => {
+    const root = container(['/var/lib/kafka']);
+    for (const command of ['format', 'info']) {
+      expect(commandArguments([command, '-g'], root)).toEqual([
+        command,
+        '--default',
+        'log.dir=/var/lib/kafka/data',
+        '-g',
+      ]);
+    }
+    expect(commandArguments(['topic', 'list'], root)).toEqual(['topic', 'list']);
+  });
+
   test('without settings serves the host, with HTTP, and keeps its data in its own volume', () => {
     expect(start(container([]))).toEqual([
-      ...['start', '--default', 'listeners=PLAINTEXT://:9092', '--default', 'http.listeners=http://0.0.0.0:8082'],
+      ...['start', '--default', 'listeners=PLAINTEXT://:9092', '--default', 'log.dir=/var/lib/samsa/data'],
+      ...['--default', 'http.listeners=http://0.0.0.0:8082'],
       ...['--default', 'advertised.listeners=PLAINTEXT://localhost:9092'],
     ]);
   });

@@ -86,7 +86,7 @@ const intro = `# Configuration
 \`samsa start\` works without any configuration. It accepts Kafka's keys and \`server.properties\`:
 
 \`\`\`sh
-samsa start                                             # localhost:9092, data in ./data
+samsa start                                             # localhost:9092, data in ./samsa-data
 samsa start server.properties                           # Kafka's own file, unchanged
 samsa start --set listeners=PLAINTEXT://:0 --set num.partitions=3
 KAFKA_NUM_PARTITIONS=3 samsa start                      # as Kafka's Docker image reads it

@@ -37,7 +37,7 @@ log.retention.check.interval.ms=300000
 `;
 
 describe('a start', () => {
-  test('without any configuration listens on this machine only, with its data in ./data', () => {
+  test('without any configuration listens on this machine only, with its data in ./samsa-data', () => {
     const { config, warnings } = loadBrokerConfig({});
     expect(warnings).toEqual([]);
     expect(config).toMatchObject({
@@ -45,8 +45,8 @@ describe('a start', () => {
       listeners: [{ name: 'PLAINTEXT', host: 'localhost', port: 9092, securityProtocol: 'PLAINTEXT' }],
       advertisedListeners: [{ name: 'PLAINTEXT', host: 'localhost', port: 9092 }],
       controllerListenerNames: ['CONTROLLER'],
-      logDirs: [join(process.cwd(), 'data')],
-      metadataLogDir: join(process.cwd(), 'data'),
+      logDirs: [join(process.cwd(), 'samsa-data')],
+      metadataLogDir: join(process.cwd(), 'samsa-data'),
       groupInitialRebalanceDelayMs: 0,
     });
   });

@@ -41,9 +41,7 @@ export function startArguments(given, env, root = '') {
   const isFile = (arg) => arg.endsWith('.properties') && !arg.includes('=');
   const file = args.find(isFile) ?? PROPERTIES.map((path) => root + path).find(existsSync);
   // Defaults are not variables of the image, which would win over the user's KAFKA_CFG_* variables.
-  const defaults = ['listeners=PLAINTEXT://:9092'];
-  const volume = mountedVolume(root);
-  if (volume !== undefined) defaults.push(`log.dir=${volume.join('')}`);
+  const defaults = ['listeners=PLAINTEXT://:9092', logDirDefault(root)];
   const isSet = (keys) =>
     file !== undefined ||
     args.some((arg) => keys.test(arg.replace(/^--\w+=/, '').split('=')[0])) ||
@@ -59,6 +57,15 @@ export function startArguments(given, env, root = '') {
   }
   const found = file === undefined || args.includes(file) ? [] : [file];
   return ['start', ...defaults.flatMap((setting) => ['--default', setting]), ...args, ...found];
+}
+
+/** `format` and `info` get the same log directory as a start. Other commands stay as they are. */
+export function commandArguments([command, ...args], root = '') {
+  return [command, ...(['format', 'info'].includes(command) ? ['--default', logDirDefault(root)] : []), ...args];
+}
+
+function logDirDefault(root) {
+  return `log.dir=${mountedVolume(root)?.join('') ?? '/var/lib/samsa/data'}`;
 }
 
 /**

@@ -4,7 +4,15 @@ import { subscribe } from 'node:diagnostics_channel';
 import { existsSync, rmSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
-import { ContainerError, isStart, labelOfNode, READY_SOCKET, runFirstScripts, startArguments } from './container.mjs';
+import {
+  ContainerError,
+  commandArguments,
+  isStart,
+  labelOfNode,
+  READY_SOCKET,
+  runFirstScripts,
+  startArguments,
+} from './container.mjs';
 
 const SHELL = /(^|\/)(ba)?sh$/;
 const { env } = process;
@@ -22,6 +30,7 @@ try {
     subscribe('samsa:ready', answerHealthChecks);
   } else {
     runIfProgram(args);
+    args = commandArguments(args);
   }
 } catch (failure) {
   if (!(failure instanceof ContainerError)) throw failure;

@@ -9,7 +9,7 @@ import { ConnectionError } from '../../net/client-socket.ts';
 import type { FileSystem } from '../../platform/files/file-system.ts';
 import { randomUuid } from '../../platform/random.ts';
 import { Controllers, type FoundCluster, type JoinPorts } from './join-cluster.ts';
-import { checkNoSingleBroker, storedNodes } from './node-directories.ts';
+import { checkNoForeignContent, checkNoSingleBroker, storedNodes } from './node-directories.ts';
 import {
   CLIENT_PORT,
   controllerListener,
@@ -50,6 +50,7 @@ export async function findMachine(options: MachineOptions, ports: MachinePorts):
   const { fs } = ports;
   const config = options.load([]);
   checkNoSingleBroker(fs, config);
+  checkNoForeignContent(fs, config);
   const remembered = recall(fs, config);
   const host = options.host ?? configuredHost(config) ?? remembered?.host;
   if (host !== undefined && EVERY_ADDRESS.has(host)) {

@@ -2,15 +2,24 @@
 import { join } from 'node:path';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import { controllerCount } from '../../config/cluster-size.ts';
+import { refuseForeignContent } from '../../metadata/directories/foreign-content.ts';
 import { formatDirectories } from '../../metadata/directories/format.ts';
 import { DirectoryError, readMetaProperties } from '../../metadata/directories/meta-properties.ts';
 import { voterAt } from '../../metadata/directories/write-metadata.ts';
 import { NEW_CLUSTER_VERSION } from '../../metadata/releases.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { codeOf } from '../../platform/failure.ts';
-import type { FileSystem } from '../../platform/files/file-system.ts';
+import { type FileSystem, replacedBy } from '../../platform/files/file-system.ts';
 import { type Random, randomUuid } from '../../platform/random.ts';
-import { directoryOf, firstNodeOf, type Machine, machineOf, type NodePlan, nodeIdOf } from './node-settings.ts';
+import {
+  directoryOf,
+  firstNodeOf,
+  MACHINE_FILE,
+  type Machine,
+  machineOf,
+  type NodePlan,
+  nodeIdOf,
+} from './node-settings.ts';
 
 /** Throws a `DirectoryError` that says what to do if a directory has the data of a single broker. */
 export function checkNoSingleBroker(fs: FileSystem, { logDirs }: BrokerConfig): void {
@@ -22,6 +31,13 @@ export function checkNoSingleBroker(fs: FileSystem, { logDirs }: BrokerConfig): 
       );
     }
   }
+}
+
+/** Throws a `DirectoryError` if a new cluster would be created among another program's files. */
+export function checkNoForeignContent(fs: FileSystem, config: BrokerConfig): void {
+  if (storedNodes(fs, config).length > 0) return;
+  const isOwn = (name: string): boolean => nodeIdOf(name) !== undefined || (replacedBy(name) ?? name) === MACHINE_FILE;
+  refuseForeignContent(fs, [...config.logDirs, config.metadataLogDir], isOwn);
 }
 
 /** Throws a `DirectoryError` that says what to do if the directory has other nodes than those. */
@@ -100,6 +116,7 @@ export async function formatNodes(
 ): Promise<void> {
   const known = nodes.flatMap(({ metadataLogDir }) => readMetaProperties(ports.fs, metadataLogDir) ?? []);
   if (known.length === nodes.length) return;
+  for (const { logDirs, metadataLogDir } of nodes) refuseForeignContent(ports.fs, [...logDirs, metadataLogDir]);
   const isFounding = known.length === 0 && (machine?.controllers ?? []).length === 0;
   const clusterId =
     (known[0] ?? storedNodes(ports.fs, config)[0] ?? machine)?.clusterId ??

@@ -26,7 +26,12 @@ export function controllerListenerNames(settings: Settings): string[] {
 }
 
 /** Builds and checks the configuration of all listeners, as Kafka does. `hostname` returns this machine's name. */
-export function buildListeners(settings: Settings, quorum: QuorumConfig, hostname: () => string): Listeners {
+export function buildListeners(
+  settings: Settings,
+  quorum: QuorumConfig,
+  hostname: () => string,
+  authenticates = true,
+): Listeners {
   const { roles } = quorum;
   const controllerNames = controllerListenerNames(settings);
   const endpoints = parseEndpoints('listeners', splitList(settings.text('listeners') ?? ''));
@@ -37,7 +42,9 @@ export function buildListeners(settings: Settings, quorum: QuorumConfig, hostnam
     roles.controller ? endpoints.some((each) => each.name === name) : at === 0,
   );
   for (const name of used) checkControllerProtocol(name, securityProtocols, endpoints);
-  const listeners = endpoints.map((endpoint) => withProtocol(endpoint, securityProtocols, settings));
+  const listeners = endpoints
+    .map((endpoint) => withProtocol(endpoint, securityProtocols))
+    .map((listener) => (authenticates ? withSasl(listener, settings) : listener));
   const brokerEndpoints = endpoints.filter(({ name }) => !controllerNames.includes(name));
   checkControllerListeners(settings, quorum, controllerNames, endpoints);
   checkEarlyListeners(settings, [...endpoints.map(({ name }) => name), ...controllerNames]);
@@ -98,11 +105,7 @@ export function checkControllerProtocol(
   );
 }
 
-function withProtocol(
-  endpoint: Endpoint,
-  map: ReadonlyMap<string, SecurityProtocol>,
-  settings: Settings,
-): ListenerConfig {
+function withProtocol(endpoint: Endpoint, map: ReadonlyMap<string, SecurityProtocol>): ListenerConfig {
   const securityProtocol = map.get(endpoint.name);
   if (securityProtocol === undefined) {
     throw new ConfigError(
@@ -110,8 +113,12 @@ function withProtocol(
         'listener.security.protocol.map.',
     );
   }
-  if (!securityProtocol.startsWith('SASL')) return { ...endpoint, securityProtocol };
-  return { ...endpoint, securityProtocol, sasl: saslConfig(settings, endpoint.name) };
+  return { ...endpoint, securityProtocol };
+}
+
+function withSasl(listener: ListenerConfig, settings: Settings): ListenerConfig {
+  if (!listener.securityProtocol.startsWith('SASL')) return listener;
+  return { ...listener, sasl: saslConfig(settings, listener.name) };
 }
 
 /**

@@ -6,6 +6,7 @@
  */
 import type { Logger } from '../../platform/logging/logger.ts';
 import { offsetOfFile } from '../directories/file-names.ts';
+import { isLogFile, isSegmentFile } from '../directories/log-files.ts';
 import { Segment } from '../segments/segment.ts';
 import type { LogStorage } from '../segments/segment-files.ts';
 
@@ -15,9 +16,10 @@ const SWAP = '.swap';
 /** Returns whether it changed the directory's files. */
 export async function completeSwap(
   storage: LogStorage,
-  names: readonly string[],
+  allNames: readonly string[],
   logger: Pick<Logger, 'info'>,
 ): Promise<boolean> {
+  const names = allNames.filter(isLogFile);
   const removed = names.filter((name) => REMOVED_SUFFIXES.some((suffix) => name.endsWith(suffix)));
   const swaps = names.filter((name) => name.endsWith(SWAP));
   if (removed.length === 0 && swaps.length === 0) return false;
@@ -33,7 +35,8 @@ export async function completeSwap(
   const [from, to] = await rangeOf(storage, whole);
   for (const name of names) {
     const offset = offsetIn(name);
-    if (offset >= from && offset < to && !name.endsWith(SWAP) && !removed.includes(name)) await remove(name);
+    const isReplaced = isSegmentFile(name) && offset >= from && offset < to;
+    if (isReplaced && !name.endsWith(SWAP) && !removed.includes(name)) await remove(name);
   }
   // Rename the `.log` files first. The next start would remove an index whose log is still a `.swap`.
   const logsFirst = [...whole.filter(isLogSwap), ...whole.filter((name) => !isLogSwap(name))];

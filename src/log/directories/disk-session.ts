@@ -5,7 +5,7 @@
  */
 import { type FileSystem, isOfFileSystem } from '../../platform/files/file-system.ts';
 
-const DISK_SESSION = '.disk-session';
+export const DISK_SESSION = '.disk-session';
 
 /** Returns whether everything is there that was ever written to the directory. To be called before it is written to. */
 export async function resumeSession(fs: FileSystem, directory: string): Promise<boolean> {

@@ -78,7 +78,7 @@ export type DirectoryName =
 
 /** Parses the name of a directory in a log dir; `undefined` if it is not a log. */
 export function parseDirectoryName(name: string): DirectoryName {
-  if (/\.[^.]+-delete$/.test(name)) return { kind: 'delete' };
+  if (/-\d+\.[^.]+-delete$/.test(name)) return { kind: 'delete' };
   const stray = /-(\d+)\.[^.]+-stray$/.exec(name);
   if (stray !== null) return { kind: 'stray', partition: Number(stray[1]) };
   const match = /^(.+)-(\d+)(\.[^.]+-future)?$/.exec(name);

@@ -4,6 +4,7 @@ import type { FileSystem } from '../../platform/files/file-system.ts';
 import { CheckpointError, parseOffsets } from './checkpoint-file.ts';
 import { METADATA_TOPIC, PARTITION_METADATA, parseDirectoryName, parsePartitionMetadata } from './file-names.ts';
 import { HIGH_WATERMARKS, LOG_DIR_CHECKPOINTS } from './log-directory.ts';
+import { contentOf } from './log-files.ts';
 
 export interface FoundLog {
   readonly directory: string;
@@ -19,7 +20,7 @@ export function findLogs(fs: FileSystem, logDir: string): FoundLog[] {
     const directory = `${logDir}/${name}`;
     const { isMissing, topicId } = topicIdIn(fs, directory);
     // Another program's directory may have a similar name.
-    if (isMissing && !fs.startup.list(directory).some((file) => file.name.endsWith('.log'))) return [];
+    if (isMissing && contentOf(fs, directory) !== 'log') return [];
     return [{ directory, topicId }];
   });
 }

@@ -20,6 +20,7 @@ import { topicIdIn } from './found-logs.ts';
 import type { FutureLogs } from './future-logs.ts';
 import type { LogDirectories } from './log-directories.ts';
 import type { FutureDirectory, LogDirectory, StrayDirectory } from './log-directory.ts';
+import { contentOf, removeLogFiles } from './log-files.ts';
 import type { LogManagerOptions } from './log-manager-options.ts';
 import type { LogRemover } from './log-remover.ts';
 
@@ -60,16 +61,22 @@ export class LogDiscovery {
   }
 
   async #loadHome(home: LogDirectory): Promise<void> {
-    const { tasks, fs, parallelism } = this.#options;
+    const { tasks, fs, logger, parallelism } = this.#options;
     const { logs, leftovers } = await home.open();
-    for (const directory of leftovers) tasks.start('removing a deleted log', () => fs.remove(directory));
+    for (const directory of leftovers)
+      tasks.start('removing a deleted log', () => removeLogFiles(fs, directory, logger));
     await inParallel(logs, home.wasCleanlyClosed ? 1 : parallelism, (tp) => this.#loadOne(tp, home));
   }
 
   async #loadOne(topicPartition: TopicPartition, home: LogDirectory): Promise<void> {
-    const { logs, opener } = this.#options;
+    const { logs, opener, logger } = this.#options;
     const name = logDirectoryName(topicPartition);
-    const topicId = await this.#topicIdIn(pathOf(topicPartition, home), topicPartition);
+    const directory = pathOf(topicPartition, home);
+    const topicId = await this.#topicIdIn(directory, topicPartition);
+    if (topicId === NO_TOPIC_ID && this.#isForeign(directory, topicPartition)) {
+      logger.warn({ directory }, 'ignored a directory that is not a log');
+      return;
+    }
     const log = await opener.open({ topicPartition, topicId, home }, false).catch((error: unknown) => {
       if (isOfFileSystem(error)) throw error;
       this.#leaveUnread(topicPartition, home, error);
@@ -82,6 +89,13 @@ export class LogDiscovery {
     }
     const other = logs.get(name);
     logs.set(name, other === undefined ? held : await this.#settleDuplicate(other, held));
+  }
+
+  /** Another program's directory may have the name of a log. An empty one is a new log only if its topic exists. */
+  #isForeign(directory: string, { topic }: TopicPartition): boolean {
+    const { fs, topicId } = this.#options;
+    const content = contentOf(fs, directory);
+    return content === 'foreign' || (content === 'empty' && topicId !== undefined && topicId(topic) === undefined);
   }
 
   /** The damage of one log must not keep the others from being served. */
@@ -165,10 +179,10 @@ export class LogDiscovery {
   }
 
   async #loadFuture(home: LogDirectory, { topicPartition, directory }: FutureDirectory): Promise<void> {
-    const { assignedDirectory, futures, tasks, fs } = this.#options;
+    const { assignedDirectory, futures, tasks, fs, logger } = this.#options;
     const topicId = await this.#topicIdIn(directory, topicPartition);
     if (topicId === NO_TOPIC_ID || this.#isStray(topicId)) {
-      tasks.start('removing the copy of a deleted log', () => fs.remove(directory));
+      tasks.start('removing the copy of a deleted log', () => removeLogFiles(fs, directory, logger));
       return;
     }
     const assigned = assignedDirectory?.(topicId, topicPartition);

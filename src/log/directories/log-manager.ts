@@ -211,6 +211,10 @@ export class LogManager {
     }
     home.logCount++;
     const location = { topicPartition: tp, topicId, home };
+    await this.#opener.checkVacant(tp, home).catch((refusal: unknown) => {
+      home.logCount--;
+      throw refusal;
+    });
     try {
       await this.#opener.make(location);
     } catch (cause) {

@@ -12,6 +12,7 @@ import type { Log } from '../log.ts';
 import type { HeldLog } from '../log-opener.ts';
 import { removedDirectoryName, type TopicPartition } from './file-names.ts';
 import type { LogDirectory } from './log-directory.ts';
+import { removeLogFiles } from './log-files.ts';
 
 export interface LogRemoverOptions {
   readonly fs: FileSystem;
@@ -35,7 +36,7 @@ export class LogRemover {
    * the log is only closed, and the next start after the repair finds a log without a topic.
    */
   async remove({ log, home }: HeldLog): Promise<void> {
-    const { clock, fs, tasks } = this.#options;
+    const { clock, fs, logger, tasks } = this.#options;
     const directory = this.#nameFor(log.topicPartition, home, '-delete');
     try {
       await log.moveAway(directory);
@@ -48,7 +49,7 @@ export class LogRemover {
       this.#renamed.delete(log);
       tasks.start('removing a deleted log', async () => {
         await log.abandon();
-        await fs.remove(directory);
+        await removeLogFiles(fs, directory, logger);
       });
     });
     this.#renamed.set(log, timer);

@@ -50,7 +50,7 @@ export interface FirstStart {
 }
 
 /** The id of a metadata directory that is not formatted yet. */
-const NEW_DIRECTORY_ID = 'new-directory.id';
+export const NEW_DIRECTORY_ID = 'new-directory.id';
 
 export interface DataDirectories {
   readonly clusterId: string;

@@ -1,0 +1,31 @@
+/** `./data` was the default log directory before `./samsa-data`. Many projects have a folder of that name (ADR 0068). */
+import { existsSync, readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { DISK_SESSION } from '../../log/directories/disk-session.ts';
+import { defaultText } from '../settings.ts';
+
+const EARLIER = './data';
+
+/** `./data` if Samsa has its data there and the default directory does not exist; otherwise undefined. */
+export function earlierLogDir(): string | undefined {
+  if (existsSync(defaultText('log.dir')!)) return undefined;
+  return [EARLIER, ...nodeDirectories()].some(isOfSamsa) ? EARLIER : undefined;
+}
+
+/** Those of `samsa start --brokers`. */
+function nodeDirectories(): string[] {
+  try {
+    return readdirSync(EARLIER).flatMap((name) => (/^node\d+$/.test(name) ? join(EARLIER, name) : []));
+  } catch {
+    // Missing, a file, or another user's.
+    return [];
+  }
+}
+
+/** Samsa has run on the directory, or has only formatted it. Apache Kafka's volume may be called `./data`, too. */
+function isOfSamsa(directory: string): boolean {
+  const has = (...names: string[]): boolean => existsSync(join(directory, ...names));
+  if (!has('meta.properties')) return false;
+  if (has(DISK_SESSION) || has('__cluster_metadata-0', DISK_SESSION)) return true;
+  return !has('bootstrap.checkpoint') && !has('recovery-point-offset-checkpoint');
+}

@@ -1,0 +1,74 @@
+/** Which directories `samsa` takes for its own, when it runs in somebody's project or on a new volume. */
+import { execFile } from 'node:child_process';
+import { mkdirSync, mkdtempSync, readdirSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { startTestBroker } from '../support/test-broker.ts';
+
+const MAIN = join(import.meta.dirname, '..', '..', 'dist', 'cli', 'main.js');
+const PROJECT = ['data/postgres-16/PG_VERSION', 'data/run-1/notes.deleted', 'data/run-1/out.log'];
+
+/** A temporary directory with empty files. */
+function project(files: readonly string[]) {
+  const cwd = realpathSync(mkdtempSync(join(tmpdir(), 'samsa-foreign-')));
+  onTestFinished(() => rmSync(cwd, { recursive: true, force: true }));
+  for (const file of files) {
+    mkdirSync(dirname(join(cwd, file)), { recursive: true });
+    writeFileSync(join(cwd, file), '');
+  }
+  const samsa = (line: string) =>
+    new Promise<{ code: unknown; output: string }>((resolve) => {
+      const child = execFile(process.execPath, [MAIN, ...line.split(' ')], { cwd }, (error, stdout, stderr) =>
+        resolve({ code: error?.code ?? 0, output: stdout + stderr }),
+      );
+      onTestFinished(() => void child.kill());
+    });
+  return { cwd, samsa, entries: () => readdirSync(cwd, { recursive: true }).sort() };
+}
+
+test.each([
+  ['start', 1],
+  ['start --brokers 3', 2],
+  ['format', 1],
+])('%s refuses a directory with foreign content', async (command, exitCode) => {
+  const { cwd, samsa, entries } = project(PROJECT);
+  const before = entries();
+  const { code, output } = await samsa(`${command} --set log.dirs=data --set listeners=PLAINTEXT://127.0.0.1:0`);
+  expect(output).toContain(
+    `refusing to format ${cwd}/data, which has content that is not a broker's: postgres-16, run-1.`,
+  );
+  expect(code).toBe(exitCode);
+  expect(entries()).toEqual(before);
+});
+
+test('a directory that is added to log.dirs must be empty, too', async () => {
+  const { cwd } = project(PROJECT);
+  await (await startTestBroker({ 'log.dirs': `${cwd}/first` }, cwd)).broker.stop();
+  await expect(startTestBroker({ 'log.dirs': `${cwd}/first,${cwd}/data` }, cwd)).rejects.toThrow(/refusing to format/);
+});
+
+test('a new volume may have entries of its file system, and the other directories of the node', async () => {
+  const { cwd } = project(['lost+found/#12', '.snapshot/hourly', '.gitkeep', 'System Volume Information/x']);
+  const settings = { 'metadata.log.dir': cwd, 'log.dirs': `${cwd}/disks/one` };
+  await (await startTestBroker(settings, cwd)).broker.stop();
+  expect(readdirSync(cwd)).toContain('meta.properties');
+});
+
+test("the default directory is ./samsa-data, beside a project's ./data", async () => {
+  const { cwd, samsa } = project(PROJECT);
+  expect(await samsa('format')).toMatchObject({ code: 0 });
+  expect(readdirSync(join(cwd, 'samsa-data'))).toContain('meta.properties');
+  expect(readdirSync(join(cwd, 'data')).sort()).toEqual(['postgres-16', 'run-1']);
+});
+
+test.each(['data', 'data/node1'])('./data stays the default if Samsa has used ./%s', async (directory) => {
+  const { cwd, samsa } = project([]);
+  await (await startTestBroker({ 'log.dirs': join(cwd, directory) }, cwd)).broker.stop();
+  expect((await samsa('info')).output).toContain(`Found log directory:\n  ${cwd}/data\n`);
+});
+
+test("./data is not the default if it is Apache Kafka's", async () => {
+  const { cwd, samsa } = project(['data/meta.properties', 'data/recovery-point-offset-checkpoint']);
+  expect((await samsa('info')).output).toContain(`${cwd}/samsa-data does not exist`);
+});
