@@ -50,6 +50,11 @@ export interface DecompressOptions {
  */
 export const DEFAULT_MAX_DECOMPRESSED_BYTES = 256 * 1024 * 1024;
 
+/** Loads the libraries that `decompress` needs. Throws `UNSUPPORTED_COMPRESSION_TYPE` if one does not load. */
+export function loadDecompressors(): void {
+  for (const type of ['snappy', 'zstd'] as const) compress(type, Buffer.alloc(1));
+}
+
 /** Compresses a batch's records. */
 export function compress(type: CompressionType, data: Buffer, options: CompressOptions = {}): Buffer {
   switch (type) {

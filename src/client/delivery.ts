@@ -48,6 +48,9 @@ export type BatchAnswers = ReadonlyMap<number, BatchAnswer | KafkaError>;
  */
 export type SendBatches = (batches: readonly PartitionBatch[]) => Promise<BatchAnswers>;
 
+/** A broker refuses a whole batch with these, for instance for one record without a key in a compacted topic. */
+const ERRORS_OF_ONE_RECORD = ['MESSAGE_TOO_LARGE', 'RECORD_LIST_TOO_LARGE', 'INVALID_RECORD', 'INVALID_TIMESTAMP'];
+
 const UNWRITTEN = { baseOffset: -1, logAppendTimeMs: -1 };
 
 /** Records of one partition with their indexes in the whole list. */
@@ -67,9 +70,12 @@ export class Delivery {
   readonly topic: string;
   readonly #placed: readonly PlacedRecord[];
   readonly #outcomes: ProduceOutcome[];
+  readonly #splitErrors: readonly string[];
   #waiting: Map<number, Batch[]>;
 
-  constructor(topic: string, placed: readonly PlacedRecord[]) {
+  /** @param failsAlone also split a batch with an invalid record, for records of independent callers */
+  constructor(topic: string, placed: readonly PlacedRecord[], { failsAlone = false } = {}) {
+    this.#splitErrors = failsAlone ? ERRORS_OF_ONE_RECORD : ['MESSAGE_TOO_LARGE'];
     this.topic = topic;
     this.#placed = placed;
     this.#outcomes = placed.map(({ partition, record: { timestamp }, refusal: error = null }) => ({
@@ -120,7 +126,7 @@ export class Delivery {
         const error = answer instanceof KafkaError ? answer : errorOf(answer);
         const isDoubtful = answer instanceof KafkaError || (error !== null && mayBeWritten(error));
         const behind = waiting.get(partition) ?? [];
-        if (error?.error === 'MESSAGE_TOO_LARGE' && batch.places.length > 1) {
+        if (error !== null && this.#splitErrors.includes(error.error) && batch.places.length > 1) {
           // If the log has the batch after all, it refuses the halves, which have the same sequence.
           waiting.set(partition, [...halves(batch), ...behind]);
         } else if (error !== null && (batch.mayBeWritten === true || isDoubtful)) {

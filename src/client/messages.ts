@@ -44,10 +44,16 @@ export interface ConsumedMessage {
 
 /** Throws a `TypeError` with a helpful message for invalid input from untyped callers. */
 export function toRecord(message: Message, nowMs: number): NewRecord {
-  if (typeof message !== 'object') throw new TypeError(`a message is an object, { value: … }, not ${kindOf(message)}`);
-  const { key, value, headers, timestamp } = message;
+  if (typeof message !== 'object' || message === null)
+    throw new TypeError(`a message is an object, { value: … }, not ${kindOf(message)}`);
+  const { key, value, headers, partition = null, timestamp } = message;
+  if (partition !== null && !Number.isInteger(partition)) {
+    throw new TypeError(
+      `a message's partition is a whole number, not ${typeof partition === 'number' ? partition : kindOf(partition)}`,
+    );
+  }
   const timestampMs = timestamp === undefined ? nowMs : Number(timestamp);
-  if (!Number.isInteger(timestampMs)) {
+  if (!Number.isSafeInteger(timestampMs)) {
     throw new TypeError(`a message's timestamp is a Date, or a whole number of milliseconds, not ${timestamp}`);
   }
   return {
@@ -55,10 +61,15 @@ export function toRecord(message: Message, nowMs: number): NewRecord {
     key: toBytes('key', key),
     value: toBytes('value', value),
     headers: headerEntries(headers ?? []).map(([name, each]) => ({
-      key: wellFormed('header name', name),
+      key: headerName(name),
       value: toBytes(`header ${name}`, each),
     })),
   };
+}
+
+function headerName(name: string): string {
+  if (typeof name !== 'string') throw new TypeError(`the key of a message's header is text, not ${kindOf(name)}`);
+  return wellFormed('header name', name);
 }
 
 function toBytes(what: string, bytes: MessageBytes | null | undefined): Buffer | null {
@@ -81,6 +92,7 @@ function wellFormed(what: string, text: string): string {
 }
 
 function kindOf(value: unknown): string {
+  if (value === null || value === undefined) return String(value);
   return typeof value === 'object' ? 'an object' : `a ${typeof value}`;
 }
 

@@ -22,7 +22,7 @@ export async function produceMessages(
 ): Promise<ProducedMessage | ProducedMessage[]> {
   const messages = isList(given) ? given : [given];
   for (const message of messages) {
-    if (typeof message === 'object') refuseUnknown('a message', message, MESSAGE_FIELDS, 'field');
+    if (typeof message === 'object' && message !== null) refuseUnknown('a message', message, MESSAGE_FIELDS, 'field');
   }
   const produced = (await send(messages)).map(({ error, ...outcome }) => {
     if (error !== null) throw error;

@@ -24,6 +24,8 @@ export interface ProduceOptions {
   readonly compression?: CompressionType;
   /** Whether to create a missing topic if `auto.create.topics.enable` allows it. Default: true. */
   readonly allowAutoTopicCreation?: boolean;
+  /** Whether the other messages of a batch are written if the broker refuses one as invalid. Default: false. */
+  readonly failsAlone?: boolean;
 }
 
 /** Writes to the leaders of partitions. */
@@ -76,7 +78,7 @@ export class Producer {
   async prepare(
     topic: string,
     messages: readonly Message[],
-    { allowAutoTopicCreation = true }: ProduceOptions = this.#options,
+    { allowAutoTopicCreation = true, failsAlone = false }: ProduceOptions = this.#options,
   ): Promise<Delivery> {
     const { length } = (await this.#cluster.topic(topic, allowAutoTopicCreation)).partitions;
     const nowMs = this.#cluster.ports.clock.now();
@@ -88,12 +90,10 @@ export class Producer {
           ? this.#sticky.next(topic, length, recordSizeBound(record))
           : partitionForKey(record.key, length));
       if (partition >= 0 && partition < length) return { partition, record };
-      if (partition !== (partition | 0))
-        throw new KafkaError('INVALID_REQUEST', `${partition} is not a partition number`);
       const why = `${topic} has no partition ${partition}; it has ${length}`;
       return { partition, record, refusal: new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', why) };
     });
-    return new Delivery(topic, placed);
+    return new Delivery(topic, placed, { failsAlone });
   }
 
   /** Sends all records without a final result once. Without an `identity`, a repeated call may write duplicates. */

@@ -14,7 +14,9 @@ export async function produceEach(
   options?: ProduceOptions,
 ): Promise<(ProduceOutcome | Error)[]> {
   const messages = records.flatMap((record) => (record instanceof Error ? [] : [record]));
-  const outcomes = await client.produce(topic, messages, options).catch((failure: Error) => failure);
+  const outcomes = await client
+    .produce(topic, messages, { ...options, failsAlone: true })
+    .catch((failure: Error) => failure);
   let next = 0;
   return records.map((record) => {
     if (record instanceof Error) return record;

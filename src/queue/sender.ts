@@ -17,13 +17,20 @@ export class Sender {
   #sending: Promise<void> | undefined;
 
   constructor(cluster: Cluster) {
-    this.#producer = new Producer(cluster);
+    this.#producer = new Producer(cluster, { failsAlone: true });
   }
 
   /** See `Producer.send`. */
-  send(topic: string, messages: readonly Message[]): Promise<readonly ProduceOutcome[]> {
-    // An invalid message must not fail those of other calls.
-    for (const message of messages) toRecord(message, 0);
+  send(topic: string, given: readonly Message[]): Promise<readonly ProduceOutcome[]> {
+    // An invalid message must not fail those of other calls, so each is validated now, and copied against later changes.
+    const messages = given.map((message): Message => {
+      const { timestamp, ...record } = toRecord(message, 0);
+      return {
+        ...record,
+        partition: message.partition,
+        timestamp: message.timestamp === undefined ? undefined : timestamp,
+      };
+    });
     if (messages.length === 0) return Promise.resolve([]);
     return new Promise((resolve, reject) => {
       this.#waiting.push({ topic, messages, resolve, reject });

@@ -8,7 +8,13 @@ export function loadNative<Library>(name: string): Library {
   try {
     return require(name);
   } catch (failure) {
-    const message = `the npm package ${name} does not load on this machine, so its codec cannot be used`;
-    throw new KafkaError('UNSUPPORTED_COMPRESSION_TYPE', message, { cause: failure });
+    throw notLoaded(name, failure);
   }
+}
+
+export function notLoaded(name: string, cause: unknown): KafkaError {
+  const message =
+    `the npm package ${name} does not load on this machine, so its codec cannot be used. Install samsa here with its ` +
+    'optional dependencies, and keep it out of bundles';
+  return new KafkaError('UNSUPPORTED_COMPRESSION_TYPE', message, { cause });
 }

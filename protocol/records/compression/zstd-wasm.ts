@@ -7,6 +7,7 @@ import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { KafkaError } from '../../errors.ts';
 import { corrupt, tooLarge } from './failures.ts';
+import { notLoaded } from './native.ts';
 import { zstdFrames } from './zstd-frame.ts';
 
 export interface Zstd {
@@ -102,6 +103,14 @@ export function wasmZstd(): Zstd {
 }
 
 function load(): ZstdModule {
+  try {
+    return instantiate();
+  } catch (failure) {
+    throw notLoaded('@bokuweb/zstd-wasm', failure);
+  }
+}
+
+function instantiate(): ZstdModule {
   const require = createRequire(import.meta.url);
   // The package exports only its asynchronous functions. The module is a file beside them.
   const directory = dirname(require.resolve('@bokuweb/zstd-wasm'));

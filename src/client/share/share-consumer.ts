@@ -1,4 +1,5 @@
 import { KafkaError } from '../../../protocol/errors.ts';
+import { loadDecompressors } from '../../../protocol/records/compression.ts';
 import type { Clock, Timer } from '../../platform/clock.ts';
 import type { Cluster } from '../cluster.ts';
 import { Backoff } from './backoff.ts';
@@ -18,6 +19,8 @@ const LOOK_UP_MS = 2000;
 const GRACE_MS = 10_000;
 /** How long `close` waits for brokers. They release the locks anyway when the connections close. */
 const CLOSE_MS = 2000;
+/** Errors that are this consumer's own fault. Fetching again would only use up the attempts of messages. */
+const FINAL_FOR_PARTITION = ['TOPIC_AUTHORIZATION_FAILED', 'UNSUPPORTED_COMPRESSION_TYPE'];
 
 export interface ShareConsumerOptions {
   readonly groupId: string;
@@ -106,6 +109,8 @@ export class ShareConsumer {
       groupId,
       topics,
       beforeJoin: async () => {
+        // Each delivery uses up an attempt, so a consumer that could not read some batches must not acquire any.
+        loadDecompressors();
         // Creates missing topics, and finds missing permissions, before the group exists.
         await this.#search.find();
         await prepareQueue(this.#cluster, groupId, settings, (failure) => options.onTrouble?.(failure));
@@ -287,7 +292,7 @@ export class ShareConsumer {
     leader.partitions = leader.partitions.filter((each) => keyOf(each) !== keyOf(partition));
     // The topic may have been created again, or the group has not initialized the state of a new partition yet.
     if (!this.#isResting) this.#member.hurry();
-    this.#failed(error, startedMs, error.error === 'TOPIC_AUTHORIZATION_FAILED');
+    this.#failed(error, startedMs, FINAL_FOR_PARTITION.includes(error.error));
   }
 
   #failed(failure: unknown, startedMs: number, isEnd: boolean): void {
