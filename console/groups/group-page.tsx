@@ -91,8 +91,19 @@ export function GroupPage({ name }: GroupPageProps) {
 }
 
 function factsOf({ type, assignor, members, offsets }: GroupDetails): string {
-  const lag = offsets.reduce((sum, each) => sum + (each.lag ?? 0), 0);
-  const facts = [`${type} group`, counted(members.length, 'member'), `${counted(lag, 'message')} behind`];
+  const known = offsets.flatMap(({ lag }) => lag ?? []);
+  const behind = `${counted(
+    known.reduce((sum, lag) => sum + lag, 0),
+    'message',
+  )} behind`;
+  const facts = [
+    `${type} group`,
+    counted(members.length, 'member'),
+    known.length < offsets.length ? `at least ${behind}` : behind,
+  ];
+  const uncommitted = offsets.filter(({ offset, lag }) => offset === null && (lag ?? 0) > 0).length;
+  if (uncommitted > 0)
+    facts.push(`${counted(uncommitted, 'partition')} without a committed offset counted from the start`);
   if (assignor !== '' && members.length > 0) facts.push(`${assignor} assignor`);
   return facts.join(', ');
 }

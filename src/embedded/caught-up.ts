@@ -16,7 +16,9 @@ export async function checkCaughtUp(client: EmbeddedLink, clock: Clock, groupId:
   try {
     const group = await findGroup(cluster, groupId);
     if (!SETTLED.includes(group.state)) throw new Error(`group ${groupId} has no assignment yet: it is ${group.state}`);
-    const lags = await lagsOf(cluster, group);
+    const lags = (await lagsOf(cluster, group)).filter(
+      ({ offset, member }) => group.type === 'share' || offset !== null || member !== undefined,
+    );
     if (lags.length === 0) throw new Error(`group ${groupId} has no partitions and has committed nothing`);
     for (const { topic, partition, offset, end } of lags) {
       const position = offset ?? (await client.listOffset(topic, partition, EARLIEST));

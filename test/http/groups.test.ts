@@ -54,7 +54,7 @@ describe('GET /groups', () => {
     await join(http, 'members');
     const group = { type: 'classic', state: 'Empty', members: 0 };
     expect((await http.call('GET', '/groups')).body.groups).toEqual([
-      { group: 'members', type: 'consumer', state: 'Stable', members: 1, lag: null },
+      { group: 'members', type: 'consumer', state: 'Stable', members: 1, lag: 4 },
       { ...group, group: 'readers', lag: 3 },
       { ...group, group: 'älter/als ?', lag: 0 },
     ]);
@@ -98,7 +98,7 @@ describe('GET /groups/{group}', () => {
     const { clientId } = body.members[0];
     expect(clientId).toMatch(/./);
     const partitions = [0, 1].map((partition) => ({ topic: 't', partition }));
-    const unread = { topic: 't', offset: null, lag: null, member };
+    const unread = { topic: 't', offset: null, member };
     expect(body).toEqual({
       ...{ group: 'a/b', type: 'consumer', state: 'Stable', epoch: 2, assignor: 'uniform', coordinator: 1 },
       members: [
@@ -108,8 +108,8 @@ describe('GET /groups/{group}', () => {
         },
       ],
       offsets: [
-        { ...unread, partition: 0, latest: 3 },
-        { ...unread, partition: 1, latest: 1 },
+        { ...unread, partition: 0, latest: 3, lag: 3 },
+        { ...unread, partition: 1, latest: 1, lag: 1 },
       ],
     });
   });

@@ -1,5 +1,6 @@
 import type { GroupCounts } from '../../coordinator/group/group-counts.ts';
 import type { ListedGroup } from '../../coordinator/group/requests.ts';
+import type { MetadataImage } from '../../metadata/image/image.ts';
 import { counter, gauge, type MetricFamily, type Sample } from './metric-family.ts';
 import type { ObservedParts } from './observed-parts.ts';
 
@@ -24,9 +25,10 @@ const COORDINATOR = 'kafka_server_group_coordinator_metrics';
 /** Groups that this broker coordinates. Lags are shown for partitions with a replica on this broker. */
 export async function groupMetrics({
   groups,
+  metadata,
   replicas,
   slices,
-}: Pick<ObservedParts, 'groups' | 'replicas' | 'slices'>): Promise<MetricFamily[]> {
+}: Pick<ObservedParts, 'groups' | 'metadata' | 'replicas' | 'slices'>): Promise<MetricFamily[]> {
   const listed = await groups.list();
   const byState = new Map<string, number>();
   for (const { groupType, groupState } of listed) {
@@ -67,7 +69,7 @@ export async function groupMetrics({
     gauge(
       'kafka_consumergroup_lag',
       'Records between a group’s committed offset and the end of the partition',
-      lags(committed, replicas),
+      lags(ofGroups, metadata.image(), replicas),
     ),
   ];
 }
@@ -107,9 +109,23 @@ function* offsets(committed: readonly Committed[]): Generator<Sample> {
   for (const { offset, ...labels } of committed) yield { labels, value: offset };
 }
 
-function* lags(committed: readonly Committed[], replicas: ObservedParts['replicas']): Generator<Sample> {
-  for (const { offset, ...labels } of committed) {
-    const log = replicas.find(labels.topic, labels.partition)?.log;
-    if (log !== undefined) yield { labels, value: Math.max(0, log.highWatermark - offset) };
+/** The other partitions of a committed topic count from their start, so that a sum over the topic hides no backlog. */
+function* lags(
+  ofGroups: readonly (readonly Committed[])[],
+  image: MetadataImage,
+  replicas: ObservedParts['replicas'],
+): Generator<Sample> {
+  for (const committed of ofGroups) {
+    const byTopic = new Map<string, Map<number, number>>();
+    for (const { topic, partition, offset } of committed)
+      byTopic.set(topic, (byTopic.get(topic) ?? new Map()).set(partition, offset));
+    for (const [topic, offsets] of byTopic) {
+      for (const partition of image.topicsByName.get(topic)?.partitions.keys() ?? []) {
+        const log = replicas.find(topic, partition)?.log;
+        if (log === undefined) continue;
+        const labels = { consumergroup: committed[0]!.consumergroup, topic, partition };
+        yield { labels, value: Math.max(0, log.highWatermark - (offsets.get(partition) ?? log.logStartOffset)) };
+      }
+    }
   }
 }

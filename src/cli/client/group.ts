@@ -1,6 +1,13 @@
 /** `samsa group`: list, describe, delete, reset. */
 import type { Member } from '../../client/groups/descriptions.ts';
-import { deleteGroup, findGroup, lagsOf, listGroups as listGroupsOf } from '../../client/groups/groups.ts';
+import {
+  deleteGroup,
+  findGroup,
+  type Lag,
+  lagsOf,
+  listGroups as listGroupsOf,
+  totalLag,
+} from '../../client/groups/groups.ts';
 import { formatPartitions } from '../../client/groups/partition-ranges.ts';
 import { moveOffsets, planReset } from '../../client/groups/reset-offsets.ts';
 import { count } from '../../client/health/finding.ts';
@@ -48,15 +55,27 @@ export async function describeGroups(session: Session, groupIds: readonly string
   output.json(described);
   if (output.isJson) return;
   for (const { group, type, state, epoch, members, offsets, queue } of described) {
-    const lag = offsets.reduce((sum, each) => sum + (each.lag ?? 0), 0);
     const facts = [type, state, ...(epoch === null ? [] : [`epoch ${epoch}`]), count(members.length, 'member')];
-    output.line(`${output.style('bold', group)}  ${facts.join('  ')}  lag ${lag}`);
+    output.line(`${output.style('bold', group)}  ${facts.join('  ')}  lag ${lagText(offsets)}`);
     if (queue !== undefined && offsets.length > 0) printQueue(output, queue);
     else if (offsets.length > 0) {
       output.table(offsets, ['topic', 'partition', 'offset', 'end', 'lag', 'member', 'host']);
     } else output.line('  no offsets');
     if (members.length > 0) printMembers(output, members);
   }
+}
+
+function lagText(offsets: readonly Pick<Lag, 'offset' | 'lag'>[]): string {
+  const known = offsets.filter(({ lag }) => lag !== null);
+  const unknown = offsets.length - known.length;
+  const uncommitted = known.filter(({ offset, lag }) => offset === null && lag !== 0).length;
+  const notes = [
+    ...(unknown > 0 ? [`unknown in ${count(unknown, 'partition')}`] : []),
+    ...(uncommitted > 0
+      ? [`${count(uncommitted, 'partition')} without a committed offset counted from the start`]
+      : []),
+  ];
+  return `${unknown > 0 ? 'at least ' : ''}${totalLag(known) ?? 0}${notes.length > 0 ? ` (${notes.join('; ')})` : ''}`;
 }
 
 /** Apache Kafka does not tell what is in flight, and counts it as waiting. */

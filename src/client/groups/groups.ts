@@ -1,11 +1,13 @@
 /** Lists and describes groups of all types, with their members and lags. */
+
 import { KafkaError } from '../../../protocol/errors.ts';
 import { listGroupsRequest, listGroupsResponse } from '../../../protocol/schema/16-list-groups.ts';
 import { deleteGroupsRequest, deleteGroupsResponse } from '../../../protocol/schema/42-delete-groups.ts';
 import type { Cluster } from '../cluster.ts';
 import type { BrokerLink } from '../connection-pool.ts';
 import { throwIfFailed } from '../errors.ts';
-import { existing, LATEST, listOffsets, partitionName, type TopicPartition } from '../offsets.ts';
+import { sumOf } from '../log-dirs.ts';
+import { EARLIEST, existing, LATEST, listOffsets, partitionName, type TopicPartition } from '../offsets.ts';
 import { removeQueueSettings } from '../share/queue-settings.ts';
 import { isShareGroup, shareOffsets } from '../share/share-offsets.ts';
 import { committedOffsets } from './committed-offsets.ts';
@@ -36,6 +38,7 @@ export interface Lag extends TopicPartition {
   readonly offset: number | null;
   /** Null if the partition does not exist or has no leader. */
   readonly end: number | null;
+  /** From the start of the partition if nothing was committed. Null if unknown. */
   readonly lag: number | null;
   readonly member: Member | undefined;
 }
@@ -96,25 +99,74 @@ async function shareLags(cluster: Cluster, groupId: string): Promise<Lag[]> {
   });
 }
 
-/** The lag of every partition that the group committed or that a member has, by topic and partition. */
+/** The lag in every partition of the topics that the group has committed or is assigned, by topic and partition. */
 export async function lagsOf(
   cluster: Cluster,
   { groupId, type, members }: Pick<Group, 'groupId' | 'type' | 'members'>,
 ): Promise<Lag[]> {
   if (type === 'share') return shareLags(cluster, groupId);
-  const committed = await committedOffsets(cluster, groupId, null, { isStable: false });
-  const owners = new Map(
-    members.flatMap((member) => member.partitions.map((each) => [partitionName(each), member] as const)),
+  const committed = [...(await committedOffsets(cluster, groupId, null, { isStable: false })).values()];
+  const [lags] = await consumerLags(cluster, [{ committed, members }], (partitions, timestamp) =>
+    listOffsets(cluster, partitions, timestamp),
   );
-  const partitions = [...committed.values(), ...members.flatMap((member) => member.partitions)];
-  const distinct = [...new Map(partitions.map((each) => [partitionName(each), each])).values()];
-  const ends = await listOffsets(cluster, await existing(cluster, distinct, { isLed: true }), LATEST);
-  distinct.sort((a, b) => (a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1));
-  return distinct.map(({ topic, partition }) => {
-    const name = partitionName({ topic, partition });
-    const offset = committed.get(name)?.offset ?? null;
-    const end = ends.get(name) ?? null;
-    const lag = offset === null || end === null ? null : end - offset;
-    return { topic, partition, offset, end, lag, member: owners.get(name) };
+  return lags!;
+}
+
+/** What a consumer group has committed and is assigned. */
+export interface Progress {
+  readonly committed: readonly (TopicPartition & { readonly offset: number })[];
+  readonly members: readonly Member[];
+}
+
+/**
+ * `lagsOf` for many consumer groups at once. A partition without a committed offset counts from its start, as in franz-go's kadm:
+ * leaving it out would hide a consumer that reads only some of its partitions.
+ * @param offsetsAt `listOffsets`, with or without retries
+ */
+export async function consumerLags(
+  cluster: Cluster,
+  groups: readonly Progress[],
+  offsetsAt: (partitions: readonly TopicPartition[], timestamp: number) => Promise<ReadonlyMap<string, number>>,
+): Promise<Lag[][]> {
+  const named = ({ committed, members }: Progress): TopicPartition[] => [
+    ...committed,
+    ...members.flatMap(({ partitions }) => partitions),
+  ];
+  const topicsOf = (partitions: readonly TopicPartition[]): string[] => [
+    ...new Set(partitions.map(({ topic }) => topic)),
+  ];
+  const names = topicsOf(groups.flatMap(named));
+  if (names.length === 0) return groups.map(() => []);
+  const partitionsByTopic = new Map(
+    (await cluster.metadata(names)).topics.map(({ name, partitions }) => [
+      name,
+      partitions.map(({ partitionIndex, leaderId }) => ({ topic: name ?? '', partition: partitionIndex, leaderId })),
+    ]),
+  );
+  const led = [...partitionsByTopic.values()].flat().filter(({ leaderId }) => leaderId >= 0);
+  // The starts are read first, so that they are not beyond the ends.
+  const starts = await offsetsAt(led, EARLIEST);
+  const ends = await offsetsAt(led, LATEST);
+  return groups.map((group) => {
+    const offsets = new Map(group.committed.map((each) => [partitionName(each), each.offset]));
+    const owners = new Map(
+      group.members.flatMap((member) => member.partitions.map((each) => [partitionName(each), member] as const)),
+    );
+    const own = named(group);
+    const all = [...own, ...topicsOf(own).flatMap((topic) => partitionsByTopic.get(topic) ?? [])];
+    return [...new Map(all.map((each) => [partitionName(each), each]))]
+      .map(([name, { topic, partition }]) => {
+        const offset = offsets.get(name) ?? null;
+        const from = offset ?? starts.get(name);
+        const end = ends.get(name) ?? null;
+        const lag = from === undefined || end === null ? null : end - from;
+        return { topic, partition, offset, end, lag, member: owners.get(name) };
+      })
+      .sort((a, b) => (a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1));
   });
+}
+
+/** Null if there are no partitions, or the lag of one is unknown. */
+export function totalLag(lags: readonly { readonly lag: number | null }[]): number | null {
+  return lags.length === 0 ? null : sumOf(lags.map(({ lag }) => lag ?? undefined));
 }

@@ -1,4 +1,5 @@
 /** The state of a queue, from its coordinator and from the leaders of its partitions. */
+
 import { byTopic } from '../../../protocol/by-topic.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { describeShareGroupOffsetsResponse } from '../../../protocol/schema/90-describe-share-group-offsets.ts';
@@ -7,6 +8,7 @@ import type { Cluster, TopicPartition } from '../cluster.ts';
 import { ConfigResourceType, describeConfigs } from '../configs.ts';
 import { requestError } from '../errors.ts';
 import { findGroup } from '../groups/groups.ts';
+import { sumOf } from '../log-dirs.ts';
 import { EARLIEST, groupByLeader, LATEST, listOffsetsOnce, partitionName } from '../offsets.ts';
 import { CONFIG_OF } from './queue-settings.ts';
 import { DESCRIBE_SHARE_OFFSETS, shareOffsets } from './share-offsets.ts';
@@ -101,9 +103,9 @@ export async function describeQueue(cluster: Cluster, groupId: string): Promise<
   };
 }
 
-/** Null if no number is known. */
+/** Null if there are no numbers, or one is unknown. */
 function sum(numbers: readonly (number | null)[]): number | null {
-  return numbers.reduce((all, each) => (each === null ? all : (all ?? 0) + each), null);
+  return numbers.length === 0 ? null : sumOf(numbers.map((each) => each ?? undefined));
 }
 
 /** For parts of the state that are left out if a broker is down or a permission is missing. */
@@ -129,7 +131,10 @@ async function messagesIn(cluster: Cluster, topic: string): Promise<number | nul
   const places = topics[0]!.partitions.map(({ partitionIndex: partition }) => ({ topic, partition }));
   const starts = await listOffsetsOnce(cluster, places, EARLIEST);
   const ends = await listOffsetsOnce(cluster, places, LATEST);
-  return sum([...ends.found].map(([name, end]) => end - (starts.found.get(name) ?? end)));
+  const [start, end] = [starts, ends].map(({ found }) =>
+    sum(places.map((each) => found.get(partitionName(each)) ?? null)),
+  );
+  return typeof start === 'number' && typeof end === 'number' ? end - start : null;
 }
 
 /** By partition name, as far as the leaders tell. */

@@ -30,7 +30,7 @@ export const groupQuery = {
 export const groupListQuery = {
   type: 'object',
   properties: {
-    topic: { ...topicName, description: 'Only the groups with offsets in this topic, and their lag in it' },
+    topic: { ...topicName, description: 'Only the groups that read this topic, and their lag in it' },
   },
 } as const;
 
@@ -38,7 +38,10 @@ export const groupList = objectOf({
   groups: listOf({
     ...summary,
     members: { ...knownCount, description: 'The number of members, null if unknown' },
-    lag: { ...knownCount, description: 'The messages that the group has not read yet, null if unknown' },
+    lag: {
+      ...knownCount,
+      description: 'The messages that the group has not read yet, null if unknown for any partition',
+    },
   }),
 });
 
@@ -71,7 +74,7 @@ export const groupDetails = objectOf({
     ...place,
     offset: { ...knownOffset, description: 'The next message of the group, null if it committed nothing' },
     latest: { ...knownOffset, description: 'The next message of the partition' },
-    lag: knownCount,
+    lag: { ...knownCount, description: 'From the start of the partition if nothing is committed. Null if unknown' },
     member: { type: ['string', 'null'], description: 'The member that reads the partition' },
   }),
 });

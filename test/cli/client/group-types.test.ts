@@ -38,7 +38,7 @@ test('a streams group shows its tasks, and the partitions that they read', async
   await client.request(api.streamsGroupHeartbeat, 1, join);
   const lines = await group('describe', 'g');
   expect(lines[0]).toMatch(/^g streams Stable epoch \d 1 member/);
-  expect(lines[2]).toBe('orders 0 - 0 - a /127.0.0.1');
+  expect(lines[2]).toBe('orders 0 - 0 0 a /127.0.0.1');
   expect(lines.slice(-3, -1)).toEqual([
     'MEMBER CLIENT EPOCH PARTITIONS ACTIVE',
     expect.stringMatching(/^a \S+ \d orders 0-3 0_0,0_1,0_2,0_3$/),

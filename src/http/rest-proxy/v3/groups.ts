@@ -1,5 +1,7 @@
 /** `/v3/clusters/{id}/consumer-groups`: groups, their members and their lags. */
+
 import type { FastifyInstance } from 'fastify';
+import { KafkaError } from '../../../../protocol/errors.ts';
 import type { Member } from '../../../client/groups/descriptions.ts';
 import { findGroup, type Group, type Lag, lagsOf, listGroups } from '../../../client/groups/groups.ts';
 import type { TopicPartition } from '../../../client/offsets.ts';
@@ -66,8 +68,8 @@ export function groupRoutes(app: FastifyInstance, context: HttpContext): void {
   app.get<{ Params: GroupParams }>(`${GROUPS}/:group/lag-summary`, async (request) => {
     const scope = await Scope.of(context, request);
     const { group } = request.params;
-    const lags = await lagsIn(scope, group);
-    const [most] = lags.toSorted((a, b) => (b.lag ?? 0) - (a.lag ?? 0));
+    const lags = (await lagsIn(scope, group)).map(known);
+    const [most] = lags.toSorted((a, b) => b.lag - a.lag);
     if (most === undefined) throw new RestError(404, `Consumer group ${group} has no offsets.`);
     const { topic, partition, lag, member } = most;
     return scope.resource('KafkaConsumerLagSummary', ['consumer-groups', group, 'lag-summary'], {
@@ -77,12 +79,19 @@ export function groupRoutes(app: FastifyInstance, context: HttpContext): void {
       max_lag_client_id: member?.clientId ?? '',
       max_lag_topic_name: topic,
       max_lag_partition_id: partition,
-      max_lag: lag ?? 0,
-      total_lag: lags.reduce((sum, each) => sum + (each.lag ?? 0), 0),
+      max_lag: lag,
+      total_lag: lags.reduce((sum, each) => sum + each.lag, 0),
       max_lag_consumer: scope.related('consumer-groups', group, 'consumers', member?.memberId ?? ''),
       max_lag_partition: scope.related('topics', topic, 'partitions', partition),
     });
   });
+}
+
+/** Confluent's API has no value for an unknown lag, and 0 would mean that the group has caught up. */
+function known({ end, lag, ...rest }: Lag): Lag & { readonly end: number; readonly lag: number } {
+  if (end !== null && lag !== null) return { ...rest, end, lag };
+  const why = end === null ? 'it has no leader' : 'the share group has not read it yet';
+  throw new KafkaError('LEADER_NOT_AVAILABLE', `the lag of ${rest.topic}-${rest.partition} is unknown: ${why}`);
 }
 
 async function lagsIn({ client: { cluster } }: Scope, group: string): Promise<Lag[]> {
@@ -138,7 +147,8 @@ function assignmentResource(scope: Scope, groupId: string, memberId: string, { t
   });
 }
 
-function lagResource(scope: Scope, groupId: string, { topic, partition, offset, end, lag, member }: Lag): Resource {
+function lagResource(scope: Scope, groupId: string, position: Lag): Resource {
+  const { topic, partition, offset, end, lag, member } = known(position);
   return scope.resource('KafkaConsumerLag', ['consumer-groups', groupId, 'lags', topic, 'partitions', partition], {
     consumer_group_id: groupId,
     topic_name: topic,
@@ -146,8 +156,8 @@ function lagResource(scope: Scope, groupId: string, { topic, partition, offset, 
     consumer_id: member?.memberId ?? '',
     instance_id: member?.instanceId ?? null,
     client_id: member?.clientId ?? '',
-    current_offset: offset ?? 0,
-    log_end_offset: end ?? 0,
-    lag: lag ?? 0,
+    current_offset: offset ?? end - lag,
+    log_end_offset: end,
+    lag,
   });
 }
