@@ -1,6 +1,6 @@
 import type { FromSchema } from '../../src/http/open-api/from-schema.ts';
 import type { queueDetails, sentBack } from '../../src/http/open-api/queues.ts';
-import { type Message, readMessages } from './messages.ts';
+import { type Message, type Position, readMessages } from './messages.ts';
 import { get, post } from './request.ts';
 
 export type Queue = FromSchema<typeof queueDetails>;
@@ -13,21 +13,41 @@ export interface DeadLetter extends Message {
   readonly reason: string;
 }
 
-export const MOST_DEAD_LETTERS = 50;
+export interface DeadLetters {
+  /** The newest first. */
+  readonly letters: readonly DeadLetter[];
+  /** Whether older messages of the topic were not examined. */
+  readonly hasMore: boolean;
+}
+
+const MOST_DEAD_LETTERS = 50;
+/** A search request reads for about half a second. */
+const MOST_REQUESTS = 6;
 
 export function describeQueue(name: string, signal?: AbortSignal): Promise<Queue> {
   return get(pathOf(name), { signal });
 }
 
-/** The newest first. Several queues can share the topic. */
-export async function readDeadLetters(name: string, topic: string, signal?: AbortSignal): Promise<DeadLetter[]> {
-  const { messages } = await readMessages(topic, { order: 'newest', max: MOST_DEAD_LETTERS }, signal);
-  return messages.flatMap((message) => {
-    const header = (key: string): string => String(message.headers[`__dlq.errors.${key}`] ?? '');
-    if (header('group') !== name) return [];
-    const from = { topic: header('topic'), partition: Number(header('partition')), offset: Number(header('offset')) };
-    return [{ ...message, from, deliveryCount: Number(header('delivery.count')), reason: header('message') }];
-  });
+/** Several queues can share the topic, so the broker searches it. */
+export async function readDeadLetters(name: string, topic: string, signal?: AbortSignal): Promise<DeadLetters> {
+  const search = `header.__dlq.errors.group:"${name.replace(/["\\]/g, '\\$&')}"`;
+  const letters: DeadLetter[] = [];
+  let next: Position = {};
+  let hasMore = true;
+  for (let request = 0; hasMore && request < MOST_REQUESTS && letters.length < MOST_DEAD_LETTERS; request++) {
+    const page = await readMessages(topic, { ...next, order: 'newest', max: MOST_DEAD_LETTERS, search }, signal);
+    letters.push(...page.messages.flatMap((message) => deadLetterOf(name, message)));
+    ({ next, more: hasMore } = page);
+  }
+  return { letters: letters.slice(0, MOST_DEAD_LETTERS), hasMore: hasMore || letters.length > MOST_DEAD_LETTERS };
+}
+
+/** None for a message of another queue: a search for `emails` also finds `Emails` and `emails-urgent`. */
+function deadLetterOf(name: string, message: Message): DeadLetter[] {
+  const header = (key: string): string => String(message.headers[`__dlq.errors.${key}`] ?? '');
+  if (header('group') !== name) return [];
+  const from = { topic: header('topic'), partition: Number(header('partition')), offset: Number(header('offset')) };
+  return [{ ...message, from, deliveryCount: Number(header('delivery.count')), reason: header('message') }];
 }
 
 export function sendBack(name: string, { partition, offset }: DeadLetter): Promise<SentBack> {

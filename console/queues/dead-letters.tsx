@@ -1,14 +1,7 @@
 import { Button, Modal } from '@mantine/core';
 import { useState } from 'react';
 import { idOf } from '../api/messages.ts';
-import {
-  type DeadLetter,
-  MOST_DEAD_LETTERS,
-  type Queue,
-  readDeadLetters,
-  sendBack,
-  setDeadLetterTopic,
-} from '../api/queues.ts';
+import { type DeadLetter, type Queue, readDeadLetters, sendBack, setDeadLetterTopic } from '../api/queues.ts';
 import { canWrite } from '../app/mode.ts';
 import { href } from '../app/navigation.ts';
 import { tell } from '../app/notices.tsx';
@@ -29,15 +22,14 @@ interface DeadLettersProps {
 }
 
 export function DeadLetters({ queue, onChange }: DeadLettersProps) {
-  const { deadLetterTopic: topic, deadLetters } = queue;
+  const { deadLetterTopic: topic } = queue;
   return (
     <section className="part">
       <div className="part-head">
         <h2>Dead letters</h2>
         {topic !== null && (
           <span className="muted">
-            {(deadLetters ?? 0) > MOST_DEAD_LETTERS && `the newest ${MOST_DEAD_LETTERS} `}in{' '}
-            <a href={href(['topics', topic])}>{topic}</a>
+            in <a href={href(['topics', topic])}>{topic}</a>
           </span>
         )}
       </div>
@@ -76,7 +68,8 @@ function NoTopic({ queue: { queue: name, attempts }, onChange }: DeadLettersProp
 
 function Letters({ name, topic }: { readonly name: string; readonly topic: string }) {
   const load = (signal: AbortSignal) => readDeadLetters(name, topic, signal);
-  const { data: letters, failure, reload } = useLoaded(`dead letters ${topic} ${name}`, load, REFRESH_MS);
+  const { data, failure, reload } = useLoaded(`dead letters ${topic} ${name}`, load, REFRESH_MS);
+  const letters = data?.letters;
   const [chosen, setChosen] = useState<DeadLetter>();
   const close = (): void => setChosen(undefined);
   const send = async (letter: DeadLetter): Promise<void> => {
@@ -100,7 +93,7 @@ function Letters({ name, topic }: { readonly name: string; readonly topic: strin
   return (
     <>
       {failure !== undefined && <Failure failure={failure} retry={reload} />}
-      {letters?.length === 0 && <p className="muted">None.</p>}
+      {letters?.length === 0 && data?.hasMore === false && <p className="muted">None.</p>}
       {letters !== undefined && letters.length > 0 && (
         <DataTable
           label="Dead letters"
@@ -109,6 +102,7 @@ function Letters({ name, topic }: { readonly name: string; readonly topic: strin
           keyOf={idOf}
         />
       )}
+      {data?.hasMore === true && <p className="muted">Older messages of {topic} are not shown.</p>}
       {chosen !== undefined && (
         <Modal opened onClose={close} title="Send this message back?">
           <Form action="Send back" onSubmit={() => send(chosen)} onClose={close}>
