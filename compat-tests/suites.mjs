@@ -210,6 +210,10 @@ export const suites = {
     does: 'groups, new topics and transactions of four clients behind a 500 ms round trip; `-- WORD` chooses cases',
     programs: ['slow-link/slow-link.mjs'],
   },
+  'kafka-3': {
+    does: 'directories of Apache Kafka 3.3 to 3.9 go to Samsa and back; `-- 3.3` chooses releases',
+    programs: ['data-directory/kafka-3.mjs'],
+  },
   oauth: {
     does: 'valid and invalid OAUTHBEARER tokens, raw and with three clients, beside Apache Kafka',
     programs: ['sasl/oauth.mjs'],

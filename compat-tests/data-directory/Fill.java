@@ -37,6 +37,8 @@ import org.apache.kafka.common.serialization.ByteArraySerializer;
 public final class Fill {
     private static final List<String> CODECS = List.of("none", "gzip", "snappy", "lz4", "zstd");
     private static final long FIRST_TIMESTAMP = 1_700_000_000_000L;
+    /** 3.5-IV2 */
+    private static final int SCRAM_METADATA_VERSION = 11;
 
     private final String address;
     private final Random random;
@@ -189,11 +191,17 @@ public final class Fill {
         send("none", "txn", 1, 15);
     }
 
-    private void groups() {
+    /** The finalized level of a feature. Clusters of Kafka 3.x lack most features. */
+    private int level(String feature) throws Exception {
+        var range = admin.describeFeatures().featureMetadata().get().finalizedFeatures().get(feature);
+        return range == null ? 0 : range.maxVersionLevel();
+    }
+
+    private void groups() throws Exception {
         consume("classic-group", "classic", List.of("plain"), 150 + random.nextInt(100));
         consume("other-classic-group", "classic", List.of("codecs", "mixed"), 50);
-        consume("modern-group", "consumer", List.of("codecs"), 120);
-        share("share-group", "plain", 60);
+        if (level("group.version") > 0) consume("modern-group", "consumer", List.of("codecs"), 120);
+        if (level("share.version") > 0) share("share-group", "plain", 60);
     }
 
     private void consume(String group, String protocol, List<String> topics, int count) {
@@ -237,7 +245,8 @@ public final class Fill {
         admin.incrementalAlterConfigs(Map.of(plain,
             List.of(new AlterConfigOp(new ConfigEntry("max.message.bytes", ""), AlterConfigOp.OpType.DELETE)))).all().get();
         admin.createPartitions(Map.of("plain", NewPartitions.increaseTo(4))).all().get();
-        for (String user : List.of("alice", "bob", "carol")) {
+        boolean hasScram = level("metadata.version") >= SCRAM_METADATA_VERSION;
+        for (String user : hasScram ? List.of("alice", "bob", "carol") : List.<String>of()) {
             ScramMechanism mechanism = random.nextBoolean() ? ScramMechanism.SCRAM_SHA_256 : ScramMechanism.SCRAM_SHA_512;
             admin.alterUserScramCredentials(List.of(new UserScramCredentialUpsertion(user,
                 new ScramCredentialInfo(mechanism, 4096 + random.nextInt(100)), user + "-secret"))).all().get();

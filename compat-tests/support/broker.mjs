@@ -15,6 +15,7 @@ const limitMs = 15_000;
  * @param nodeArgs options of Node itself
  * @param under where the data's temporary folder is made
  * @param settings more of them, `key=value` each
+ * @param env more environment variables
  * @param checkout whose build is started
  * @param signal kills it, whether it is up or not
  */
@@ -24,6 +25,7 @@ export async function startSamsa({
   home,
   under = tmpdir(),
   settings: more = [],
+  env = {},
   checkout = root,
   startLimitMs = limitMs,
   stopLimitMs = limitMs,
@@ -36,7 +38,7 @@ export async function startSamsa({
   const settings = [`listeners=PLAINTEXT://127.0.0.1:${port}`, `log.dirs=${data}`, 'log.retention.ms=-1', ...more];
   const main = join(checkout, 'dist', 'cli', 'main.js');
   const args = [...nodeArgs, main, 'start', ...settings.flatMap((setting) => ['--set', setting])];
-  const child = spawn(node, args, { cwd: data, stdio: ['ignore', 'pipe', 'pipe'] });
+  const child = spawn(node, args, { cwd: data, env: { ...process.env, ...env }, stdio: ['ignore', 'pipe', 'pipe'] });
   const output = [];
   child.stdout.on('data', (chunk) => output.push(chunk));
   child.stderr.on('data', (chunk) => output.push(chunk));

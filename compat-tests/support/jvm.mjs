@@ -18,7 +18,11 @@ export const quickJvm = [
 ];
 
 /** The same, with a log on the standard output whose lines begin with their level. */
-export const loggingJvm = [...quickJvm, `-Dlog4j2.configurationFile=${folder('support', 'log4j2.properties')}`];
+export const loggingJvm = [
+  ...quickJvm,
+  `-Dlog4j2.configurationFile=${folder('support', 'log4j2.properties')}`,
+  `-Dlog4j.configuration=file:${folder('support', 'log4j.properties')}`,
+];
 
 /** Makes the archive, once for each release of Apache Kafka. */
 export function archiveClasses() {

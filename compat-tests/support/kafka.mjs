@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { answersApiVersions } from './broker.mjs';
 import { quickJvm } from './jvm.mjs';
 import { freePort } from './ports.mjs';
-import { javaClassPath, run } from './tools.mjs';
+import { javaClassPath, kafka3ClassPath, run } from './tools.mjs';
 
 const startLimitMs = 60_000;
 const stopLimitMs = 60_000;
@@ -19,6 +19,8 @@ const stopLimitMs = 60_000;
  * @param listeners more of them, each with a name, a port and a security protocol
  * @param settings more lines of server.properties, which win
  * @param hasStaticVoters the quorum is named by `controller.quorum.voters`, as a directory of kraft.version 0 needs it
+ * @param kafka3 a 3.x release to run instead of the one that Samsa follows. Before 3.9 it needs `hasStaticVoters`
+ * @param clusterId for formatting
  * @param log where its output goes, as `spawn` takes it; with `pipe` the broker's `output()` has it
  * @param signal kills it, whether it is up or not
  */
@@ -30,6 +32,8 @@ export async function startKafka({
   listeners = [],
   settings = [],
   hasStaticVoters = false,
+  kafka3,
+  clusterId = randomBytes(16).toString('base64url'),
   log = 'ignore',
   signal,
 } = {}) {
@@ -43,13 +47,15 @@ export async function startKafka({
     { name: 'CONTROLLER', port: controllerPort, protocol: 'PLAINTEXT' },
     ...listeners,
   ];
-  const addresses = all.map((each) => `${each.name}://127.0.0.1:${each.port}`).join(',');
+  const addresses = (of) => of.map((each) => `${each.name}://127.0.0.1:${each.port}`).join(',');
+  // Before 3.9 a controller listener must not be advertised.
+  const advertised = kafka3 !== undefined && hasStaticVoters ? all.filter(({ name }) => name !== 'CONTROLLER') : all;
   const lines = [
     'process.roles=broker,controller',
     'node.id=1',
     quorumSetting(controllerPort, hasStaticVoters),
-    `listeners=${addresses}`,
-    `advertised.listeners=${addresses}`,
+    `listeners=${addresses(all)}`,
+    `advertised.listeners=${addresses(advertised)}`,
     'controller.listener.names=CONTROLLER',
     `listener.security.protocol.map=${all.map(({ name, protocol }) => `${name}:${protocol}`).join(',')}`,
     `log.dirs=${dirs.join(',')}`,
@@ -63,12 +69,17 @@ export async function startKafka({
     ...settings,
   ];
   writeFileSync(properties, `${lines.join('\n')}\n`);
-  const classPath = javaClassPath();
+  const classPath = kafka3 === undefined ? javaClassPath() : kafka3ClassPath(kafka3);
   for (const directory of dirs) mkdirSync(directory, { recursive: true });
   if (!existsSync(join(dirs[0], 'meta.properties'))) {
     // An id may begin with '-'.
-    const clusterId = `--cluster-id=${randomBytes(16).toString('base64url')}`;
-    const format = ['format', '--standalone', clusterId, '-c', properties];
+    const format = [
+      'format',
+      ...(hasStaticVoters ? [] : ['--standalone']),
+      `--cluster-id=${clusterId}`,
+      '-c',
+      properties,
+    ];
     run('java', [...quickJvm, '-cp', classPath, 'kafka.tools.StorageTool', ...format]);
   }
 

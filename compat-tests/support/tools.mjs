@@ -208,6 +208,11 @@ export function earlierClassPath(release) {
   return jarsOf('java', folder('java', 'pom.xml'), release);
 }
 
+/** The server of a 3.x release of Apache Kafka, as published. */
+export function kafka3ClassPath(release) {
+  return jarsOf('java-kafka-3', folder('data-directory', 'kafka-3.pom.xml'), release);
+}
+
 /** Kafka Connect and MirrorMaker as published. */
 export function connectClassPath() {
   return jarsOf('java-connect', folder('connect', 'pom.xml'));

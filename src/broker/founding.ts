@@ -3,6 +3,7 @@
  * others. If one is a member of a cluster, the node joins that cluster. If all are new, the one with the lowest node id
  * founds a cluster whose voters are all of them, and the others join it.
  */
+import { sameClusterId } from '../../protocol/cluster-id.ts';
 import { ErrorCode } from '../../protocol/errors.ts';
 import { describeQuorumRequest, describeQuorumResponse } from '../../protocol/schema/55-describe-quorum.ts';
 import { describeClusterRequest, describeClusterResponse } from '../../protocol/schema/60-describe-cluster.ts';
@@ -123,7 +124,8 @@ function decide(
     founders.set(known.key.id, known);
   }
   const clusterIds = new Set(newcomers.flatMap(({ clusterId }) => (clusterId === '' ? [] : [clusterId])));
-  if (clusterIds.size > 1) return `its controllers have different cluster ids: ${[...clusterIds].join(', ')}`;
+  if ([...clusterIds].some((id, _, [first]) => !sameClusterId(id, first!)))
+    return `its controllers have different cluster ids: ${[...clusterIds].join(', ')}`;
   if (founders.size === 1 && founders.has(node.key.id)) {
     return (
       `${namesOf(node.list)} all lead to this node. If it is the only controller, write only its own address into ` +
@@ -137,7 +139,7 @@ function decide(
 }
 
 function join({ clusterId, key }: NewController, member: Member): FirstStart | string {
-  if (clusterId !== null && clusterId !== member.clusterId) {
+  if (clusterId !== null && !sameClusterId(clusterId, member.clusterId)) {
     return `the cluster of ${nameOf(member.at)} has the id ${member.clusterId}, and this node has CLUSTER_ID=${clusterId}`;
   }
   return { clusterId: member.clusterId, voters: isVoter(member.voters, key) ? member.voters : null };

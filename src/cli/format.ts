@@ -2,6 +2,7 @@
  * `samsa format` and `samsa info`: prepare and show a node's data directories. The options are those of
  * `kafka-storage`.
  */
+import { sameClusterId } from '../../protocol/cluster-id.ts';
 import { clusterIdOf, otherControllers } from '../broker/first-start.ts';
 import { ConfigError } from '../config/config-error.ts';
 import { loadStorageConfig, type StorageConfig } from '../config/load-broker-config.ts';
@@ -154,7 +155,8 @@ export function info(options: StorageOptions): Promise<number> {
     for (const [path, { nodeId, clusterId }] of found) {
       if (nodeId !== config.nodeId)
         problems.push(`${path} belongs to node ${nodeId}, and this is node ${config.nodeId}`);
-      if (clusterId !== found[0]![1].clusterId) problems.push(`${path} belongs to cluster ${clusterId}, another one`);
+      if (!sameClusterId(clusterId, found[0]![1].clusterId))
+        problems.push(`${path} belongs to cluster ${clusterId}, another one`);
     }
     if (problems.length > 0) write(problems.length === 1 ? 'Found problem:' : 'Found problems:');
     for (const problem of problems) write(`  ${problem}`);

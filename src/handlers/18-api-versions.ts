@@ -2,6 +2,7 @@
  * ApiVersions (KIP-35, KIP-511 client software, KIP-584 features, KIP-1242 the node that the client expects): the APIs
  * of this listener, except for unused telemetry.
  */
+import { sameClusterId } from '../../protocol/cluster-id.ts';
 import { ErrorCode } from '../../protocol/errors.ts';
 import { apiVersionsRequest, apiVersionsResponse } from '../../protocol/schema/18-api-versions.ts';
 import type { Decoded } from '../../protocol/schema/table.ts';
@@ -67,5 +68,5 @@ function expectsAnotherNode(
   broker: ControllerContext,
 ): boolean {
   if (clusterId === null || broker.listenerType !== 'broker' || session.sasl?.isComplete === false) return false;
-  return clusterId !== broker.image().clusterId || nodeId !== broker.config.nodeId;
+  return !sameClusterId(clusterId, broker.image().clusterId) || nodeId !== broker.config.nodeId;
 }

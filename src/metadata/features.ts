@@ -26,6 +26,8 @@ export const MetadataVersion = {
   IN_CONTROLLED_SHUTDOWN: 7,
   /** 3.4-IV0. */
   MIGRATION: 8,
+  /** 3.5-IV0: no node is of a release that cannot read flexible versions of coordinator records (KIP-915). */
+  FLEXIBLE_RECORDS: 9,
   /** 3.5-IV2. */
   SCRAM: 11,
   /** 3.6-IV0: a smaller ISR no longer starts a leader epoch. */

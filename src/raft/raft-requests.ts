@@ -3,6 +3,7 @@
  * is sent after the state was written to disk. A thrown `KafkaError` refuses the whole request; errors of the partition
  * are in the answer.
  */
+import { sameClusterId } from '../../protocol/cluster-id.ts';
 import { type ErrorName, KafkaError } from '../../protocol/errors.ts';
 import { RepeatedWarnings } from '../platform/logging/repeated-warnings.ts';
 import { grantsVote, type KnownLeader } from './epoch-state.ts';
@@ -252,7 +253,7 @@ export class RaftRequests {
 
   #checkCluster({ clusterId }: ClusterRequest): void {
     const { clusterId: own, logger } = this.#core.options;
-    if (clusterId === null || clusterId === own) return;
+    if (clusterId === null || sameClusterId(clusterId, own)) return;
     this.#warnings.warn('another cluster', (leftOut) =>
       logger.warn(
         { clusterId, leftOut },

@@ -2,6 +2,7 @@
  * Adds, removes and updates voters (KIP-853). One change at a time, only by a leader that has committed a record in its
  * epoch. Each change affects one voter, so any two majorities before and after share a voter. Messages are Kafka's.
  */
+import { sameClusterId } from '../../protocol/cluster-id.ts';
 import type { KafkaError } from '../../protocol/errors.ts';
 import type { Leader } from './epoch-state.ts';
 import type { Voters } from './logged-batch.ts';
@@ -211,7 +212,7 @@ export class VoterChanges {
 
   #wrongCluster({ clusterId }: ClusterRequest): VoterChangeResponse | undefined {
     const own = this.#core.options.clusterId;
-    if (clusterId === null || clusterId === own) return undefined;
+    if (clusterId === null || sameClusterId(clusterId, own)) return undefined;
     return answer('INCONSISTENT_CLUSTER_ID', `The given id "${clusterId}" doesn't match the cluster id "${own}"`);
   }
 

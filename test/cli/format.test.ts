@@ -104,6 +104,27 @@ describe('samsa format', () => {
     await broker.stop();
   });
 
+  it('accepts another spelling of the UUID that Kafka 3.x has stored, and no other UUID', async () => {
+    expect(await run({ clusterId: 'MkU3OEVBNTcwNTJENDM2Qg' })).toBe(0);
+    expect(await run({ clusterId: 'MkU3OEVBNTcwNTJENDM2Qk', ignoreFormatted: true })).toBe(0);
+    expect(await run({ clusterId: 'MkU3OEVBNTcwNTJENDM2Qw', ignoreFormatted: true })).toBe(1);
+    expect(err).toContain('belongs to cluster MkU3OEVBNTcwNTJENDM2Qg');
+  });
+
+  it.each([
+    ['PLAIN users', { KAFKA_SASL_ENABLED_MECHANISMS: 'PLAIN' }],
+    ['JAAS file', { KAFKA_OPTS: '-Djava.security.auth.login.config=/not/mounted/jaas.conf' }],
+    ['keystore password', { KAFKA_SSL_KEYSTORE_CREDENTIALS: '/not/mounted/password' }],
+  ])('needs no %s, and neither does info', async (_, variables) => {
+    const env = {
+      KAFKA_LISTENERS: 'SASL_SSL://localhost:9092',
+      SAMSA_HTTP_LISTENERS: 'http://localhost:8082',
+      ...variables,
+    };
+    expect(await format({ ...options(), env }, { feature: [], addScram: [] }), err).toBe(0);
+    expect(await info({ ...options(), env }), err).toBe(0);
+  });
+
   // What `Feature.defaultLevel` of Apache Kafka gives for each release.
   it.each([
     ['3.8', [['metadata.version', 20]]],

@@ -3,6 +3,7 @@
  * every address that the brokers advertise, and says what to change where a step fails.
  */
 
+import { sameClusterId } from '../../../protocol/cluster-id.ts';
 import { isRetriable, KafkaError } from '../../../protocol/errors.ts';
 import { produceRequest } from '../../../protocol/schema/00-produce.ts';
 import { metadataRequest, metadataResponse } from '../../../protocol/schema/03-metadata.ts';
@@ -230,7 +231,7 @@ async function* examineBroker(
       yield { status: 'problem', text: problem, advice: METADATA_ADVICE };
       return false;
     }
-    if (answer.clusterId !== clusterId) {
+    if (!sameClusterId(answer.clusterId ?? '', clusterId ?? '')) {
       yield {
         status: 'problem',
         text: `${name}, where another cluster answers (${answer.clusterId})`,

@@ -1,5 +1,7 @@
 /** This machine's place in a cluster of several: its address, its node ids, and the controllers of the others (ADR 0061). */
+
 import { join } from 'node:path';
+import { sameClusterId } from '../../../protocol/cluster-id.ts';
 import { type Address, ClientConfigError, parseAddress } from '../../client/client-config.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import { ConfigError } from '../../config/config-error.ts';
@@ -79,7 +81,7 @@ export async function findMachine(options: MachineOptions, ports: MachinePorts):
     }
     // A restart does not wait for the other machines, which may be starting, too.
     let cluster = given && (await controllers.describe(given).catch(unlessOfUser));
-    if (cluster !== undefined && cluster.clusterId !== stored?.clusterId) {
+    if (cluster !== undefined && !sameClusterId(cluster.clusterId, stored?.clusterId ?? '')) {
       const conflict =
         `${config.logDirs[0]} has the data of cluster ${stored?.clusterId}, and --join ${options.join} leads to cluster ` +
         `${cluster.clusterId}`;
@@ -121,7 +123,7 @@ async function joinAt(address: Address, joining: Joining, { fs, random }: Machin
   const { config, controllers } = joining;
   const cluster = await controllers.describe(address);
   const { clusterId } = cluster;
-  if (config.clusterId !== null && config.clusterId !== clusterId) {
+  if (config.clusterId !== null && !sameClusterId(config.clusterId, clusterId)) {
     throw new ConfigError(
       `CLUSTER_ID (or --cluster-id) is ${config.clusterId}, and --join leads to cluster ${clusterId}. Correct one of them.`,
     );

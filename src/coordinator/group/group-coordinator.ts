@@ -4,7 +4,10 @@
  */
 import { type ErrorName, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import { partitionForKey } from '../../collections/java-hash.ts';
+import { GROUP_METADATA_TOPIC } from '../../config/system-topics.ts';
+import { METADATA_VERSION } from '../../metadata/features.ts';
 import type { Change, MetadataImage, TopicImage } from '../../metadata/image/image.ts';
+import { NEW_CLUSTER_VERSION } from '../../metadata/releases.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { Logger } from '../../platform/logging/logger.ts';
 import type { Random } from '../../platform/random.ts';
@@ -102,7 +105,7 @@ export class GroupCoordinator implements Coordinator {
     this.#runtime = new CoordinatorRuntime({
       topic: GROUP_METADATA_TOPIC,
       writer,
-      serde: groupRecordSerde,
+      serde: groupRecordSerde(() => image().features.get(METADATA_VERSION) ?? NEW_CLUSTER_VERSION),
       clock,
       scheduler,
       image,

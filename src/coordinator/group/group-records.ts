@@ -14,6 +14,7 @@ import { DecodeError } from '../../../protocol/wire/decode-error.ts';
 import { Reader } from '../../../protocol/wire/reader.ts';
 import { ZERO_UUID } from '../../../protocol/wire/uuid-text.ts';
 import { keptCopy } from '../../collections/kept-copy.ts';
+import { MetadataVersion } from '../../metadata/features.ts';
 import { bodyOf, withPrefix } from '../runtime/record-bytes.ts';
 import type { RecordSerde } from '../runtime/shard.ts';
 import { decodeModern, encodeModern, type ModernRecord } from './modern/modern-records.ts';
@@ -43,16 +44,23 @@ const KEY_VERSION = 0;
 /** The versions that Kafka writes. */
 const GROUP_METADATA_VERSION = 3;
 const OFFSET_COMMIT_VERSION = 4;
+/** Kafka 3.3 and 3.4 load no group of a partition that has a later version. It lacks the topic ID. */
+const INFLEXIBLE_OFFSET_COMMIT_VERSION = 3;
 /** The only version with an expiry time, which OffsetCommit up to version 4 may request. */
 const EXPIRING_OFFSET_COMMIT_VERSION = 1;
 const NO_EXPIRY = -1;
 
-export const groupRecordSerde: RecordSerde<GroupRecord> = {
+/** @param metadataVersion the finalized level, which decides the version of offsets */
+export const groupRecordSerde = (metadataVersion: () => number): RecordSerde<GroupRecord> => ({
   encode(record) {
     switch (record.kind) {
       case 'offsetCommit': {
         const expires = record.value !== null && record.value.expireTimestamp !== NO_EXPIRY;
-        const version = expires ? EXPIRING_OFFSET_COMMIT_VERSION : OFFSET_COMMIT_VERSION;
+        const current =
+          metadataVersion() >= MetadataVersion.FLEXIBLE_RECORDS
+            ? OFFSET_COMMIT_VERSION
+            : INFLEXIBLE_OFFSET_COMMIT_VERSION;
+        const version = expires ? EXPIRING_OFFSET_COMMIT_VERSION : current;
         return {
           key: withPrefix(OFFSET_COMMIT, offsetCommitKey, KEY_VERSION, record.key),
           value: record.value === null ? null : withPrefix(version, offsetCommitValue, version, record.value),
@@ -100,7 +108,7 @@ export const groupRecordSerde: RecordSerde<GroupRecord> = {
         return decodeModern(type, key, value);
     }
   },
-};
+});
 
 /** An offset's value with all fields. Missing ones get neutral defaults. */
 export function newOffsetCommitValue(

@@ -3,6 +3,7 @@
  * same order as Kafka's, so that leader and partition epochs are the same after restarts.
  */
 
+import { sameClusterId } from '../../../protocol/cluster-id.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { MOST_NODES } from '../../config/cluster-size.ts';
 import type { ControllerConfig } from '../controller-config.ts';
@@ -73,7 +74,7 @@ export function registerBroker(
 
 /** Throws `KafkaError` for an invalid registration. */
 export function checkRegistration(state: MetadataImage, request: BrokerRegistrationRequest, hasSession: boolean): void {
-  if (request.clusterId !== state.clusterId) {
+  if (!sameClusterId(request.clusterId, state.clusterId)) {
     throw new KafkaError(
       'INCONSISTENT_CLUSTER_ID',
       `Expected cluster ID ${state.clusterId}, but got cluster ID ${request.clusterId}`,

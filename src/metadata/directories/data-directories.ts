@@ -2,7 +2,9 @@
  * Checks a node's directories before anything is opened: all must belong to the same cluster and to this node, each
  * with its own id. New directories are formatted if all are new, and join the others otherwise.
  */
+
 import { join } from 'node:path';
+import { sameClusterId } from '../../../protocol/cluster-id.ts';
 import { wasUsed } from '../../log/directories/found-logs.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { FileSystem } from '../../platform/files/file-system.ts';
@@ -153,7 +155,7 @@ export function agreedClusterId(
           `${properties.nodeId} or use another directory`,
       );
     }
-    if (clusterId !== undefined && clusterId !== properties.clusterId) {
+    if (clusterId !== undefined && !sameClusterId(clusterId, properties.clusterId)) {
       throw new DirectoryError(
         `${path} belongs to cluster ${properties.clusterId}, and ${given} says ${clusterId}: use another directory ` +
           'or that cluster id',

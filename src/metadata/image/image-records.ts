@@ -4,7 +4,7 @@
  */
 
 import type { Encodable } from '../../../protocol/schema/table.ts';
-import { KRAFT_VERSION, METADATA_VERSION, recordVersion } from '../features.ts';
+import { KRAFT_VERSION, METADATA_VERSION, MetadataVersion, recordVersion } from '../features.ts';
 import { quotaEntityParts } from './client-quotas.ts';
 import { configResource, type MetadataImage, type TopicImage } from './image.ts';
 import { type metadataRecords, type RecordType, recordFrame } from './records.ts';
@@ -39,7 +39,8 @@ export function* imageRecords(image: MetadataImage): Generator<Buffer, void, und
       features: controller.features,
     });
   }
-  for (const topic of image.topicsById.values()) yield* topicRecords(topic, frame);
+  const hasDirectories = metadataVersion >= MetadataVersion.DIRECTORY_ASSIGNMENT;
+  for (const topic of image.topicsById.values()) yield* topicRecords(topic, frame, hasDirectories);
   for (const [key, configs] of image.configsByResource) {
     const { type: resourceType, name: resourceName } = configResource(key);
     for (const [name, value] of configs) yield frame('ConfigRecord', { resourceType, resourceName, name, value });
@@ -74,6 +75,7 @@ function* features(image: MetadataImage, frame: Frame): Generator<Buffer, void, 
 function* topicRecords(
   { id: topicId, name, partitions }: TopicImage,
   frame: Frame,
+  hasDirectories: boolean,
 ): Generator<Buffer, void, undefined> {
   yield frame('TopicRecord', { name, topicId });
   for (const partition of partitions.values()) {
@@ -88,7 +90,7 @@ function* topicRecords(
       leaderRecoveryState: partition.leaderRecoveryState,
       leaderEpoch: partition.leaderEpoch,
       partitionEpoch: partition.partitionEpoch,
-      directories: partition.directories,
+      directories: hasDirectories ? partition.directories : [],
       eligibleLeaderReplicas: partition.elr.length === 0 ? null : partition.elr,
       lastKnownElr: partition.lastKnownElr.length === 0 ? null : partition.lastKnownElr,
     });

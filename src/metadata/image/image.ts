@@ -18,11 +18,11 @@ export const ConfigResource = {
 
 /** The partition has no leader and is offline. */
 export const NO_LEADER = -1;
-/** Reserved directory ids: not assigned yet; in an offline directory; migrating from a broker without directory ids. */
+/** Reserved directory ids: migrating from a broker without directory ids; not assigned yet; in an offline directory. */
 export const DirectoryId = {
-  UNASSIGNED: ZERO_UUID,
-  LOST: 'AAAAAAAAAAAAAAAAAAAAAQ',
-  MIGRATING: 'AAAAAAAAAAAAAAAAAAAAAg',
+  MIGRATING: ZERO_UUID,
+  UNASSIGNED: 'AAAAAAAAAAAAAAAAAAAAAQ',
+  LOST: 'AAAAAAAAAAAAAAAAAAAAAg',
 } as const;
 
 export interface PartitionRegistration {

@@ -2,11 +2,16 @@ import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { BatchView, batches, records } from '../../../protocol/records/batch.ts';
 import { groupRecordSerde } from '../../../src/coordinator/group/group-records.ts';
+import { NEW_CLUSTER_VERSION } from '../../../src/metadata/releases.ts';
 import { ConsumerFixture } from '../support/consumer-fixture.ts';
 
 /** The records of a batch, and their bytes. */
 function contents(batch: BatchView) {
-  return Array.from(records(batch), ({ key, value }) => ({ key, value, record: groupRecordSerde.decode(key, value) }));
+  return Array.from(records(batch), ({ key, value }) => ({
+    key,
+    value,
+    record: groupRecordSerde(() => NEW_CLUSTER_VERSION).decode(key, value),
+  }));
 }
 
 it('a consumer group writes the records that Apache Kafka wrote for the same member, byte for byte', async () => {

@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { batches, records } from '../../../protocol/records/batch.ts';
 import { groupRecordSerde } from '../../../src/coordinator/group/group-records.ts';
+import { NEW_CLUSTER_VERSION } from '../../../src/metadata/releases.ts';
 import { FakePartitionWriter } from '../support/fake-partition-writer.ts';
 import { GroupFixture } from '../support/group-fixture.ts';
 
@@ -34,8 +35,8 @@ describe('groups on a directory of Apache Kafka', () => {
     for (const partition of [2, 4]) {
       for (const batch of batches(segment(partition))) {
         for (const { key, value } of records(batch)) {
-          const record = groupRecordSerde.decode(key, value)!;
-          expect(groupRecordSerde.encode(record)).toEqual({ key, value });
+          const record = groupRecordSerde(() => NEW_CLUSTER_VERSION).decode(key, value)!;
+          expect(groupRecordSerde(() => NEW_CLUSTER_VERSION).encode(record)).toEqual({ key, value });
         }
       }
     }

@@ -4,12 +4,13 @@ import { BatchView, records } from '../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import { buildEndTxnMarker } from '../../../protocol/records/control.ts';
 import { groupRecordSerde, newOffsetCommitValue } from '../../../src/coordinator/group/group-records.ts';
+import { metadataVersionLevel, NEW_CLUSTER_VERSION } from '../../../src/metadata/releases.ts';
 import { outcome, settled } from '../support/counters.ts';
 import { errorOf, GROUP, GroupFixture, ORDERS_ID } from '../support/group-fixture.ts';
 
 /** A batch that commits `offset` for orders-0, as a transaction of `producerId` or outside of any. */
 function commitBatch(offset: number, baseOffset: number, producerId = -1): Buffer {
-  const { key, value } = groupRecordSerde.encode({
+  const { key, value } = groupRecordSerde(() => NEW_CLUSTER_VERSION).encode({
     kind: 'offsetCommit',
     key: { group: GROUP, topic: 'orders', partition: 0 },
     value: newOffsetCommitValue({ offset, metadata: '', commitTimestamp: 0 }),
@@ -25,6 +26,21 @@ function marker(type: 'commit' | 'abort', baseOffset: number, producerId: number
 }
 
 describe('offset-commit', () => {
+  // Kafka 3.3 and 3.4 fail with "Unknown offset message version: 4".
+  it.each([
+    ['3.3', 3],
+    ['3.4', 3],
+    ['3.5', 4],
+    ['4.4', 4],
+  ])('is stored at metadata version %s in version %i', (release, version) => {
+    const { value } = groupRecordSerde(() => metadataVersionLevel(release)!).encode({
+      kind: 'offsetCommit',
+      key: { group: GROUP, topic: 'orders', partition: 0 },
+      value: newOffsetCommitValue({ offset: 1, metadata: '', commitTimestamp: 0, topicId: '55dNGOzVT6ijysFoMnMvDQ' }),
+    });
+    expect(value!.readInt16BE(0)).toBe(version);
+  });
+
   it('creates a group for a consumer without one, and stores metadata and leader epoch', async () => {
     const fixture = await GroupFixture.elected();
     expect(await fixture.commit({ 'orders-0': 12 }, { metadata: 'why' })).toEqual({ 'orders-0': 'NONE' });

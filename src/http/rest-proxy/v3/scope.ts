@@ -1,4 +1,5 @@
 import type { FastifyRequest } from 'fastify';
+import { sameClusterId } from '../../../../protocol/cluster-id.ts';
 import type { ClusterMetadata } from '../../../client/cluster.ts';
 import type { LocalClient } from '../../../client/local/local-client.ts';
 import type { HttpContext } from '../../context.ts';
@@ -34,7 +35,7 @@ export class Scope {
     const { cluster = scope.clusterId, broker } = request.params as Partial<
       ClusterParams & { readonly broker: string }
     >;
-    if (cluster !== scope.clusterId) throw new RestError(404, `Cluster ${cluster} cannot be found.`);
+    if (!sameClusterId(cluster ?? '', scope.clusterId)) throw new RestError(404, `Cluster ${cluster} cannot be found.`);
     if (broker !== undefined && !metadata.brokers.some(({ nodeId }) => String(nodeId) === broker)) {
       throw new RestError(404, `Broker ${broker} cannot be found.`);
     }

@@ -1,0 +1,80 @@
+/**
+ * "Change the image, keep the volume", and back: Apache Kafka 3.x fills a directory, Samsa continues it with the CLUSTER_ID of many
+ * Compose files, and the same Kafka takes it back. `npm run test:compat -- kafka-3`; `-- 3.3 3.9` chooses releases.
+ */
+import assert from 'node:assert/strict';
+import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { ensureBuilt, ensureInstalled } from '../../scripts/bootstrap.mjs';
+import { startSamsa } from '../support/broker.mjs';
+import { loggingJvm } from '../support/jvm.mjs';
+import { startKafka } from '../support/kafka.mjs';
+import { compare, describe, settle } from './compare.mjs';
+import { dump, fill } from './programs.mjs';
+import { still } from './samsa-on-kafka.mjs';
+
+const RELEASES = ['3.3.2', '3.4.1', '3.5.2', '3.6.2', '3.7.2', '3.8.1', '3.9.1'];
+/** Not the canonical spelling of its UUID, which ends with `Qg`. */
+const CLUSTER_ID = 'MkU3OEVBNTcwNTJENDM2Qk';
+const settings = [...still, 'offsets.topic.num.partitions=3', 'transaction.state.log.num.partitions=3'];
+/** So that Kafka must also load a metadata snapshot that Samsa has written. */
+const SNAPSHOTS = 'metadata.log.max.record.bytes.between.snapshots=1';
+
+/** What older releases respond differently, on whoever's directory. `before` is the first release that agrees with Samsa. */
+const ofOlderReleases = [
+  { before: '3.5', path: /^scram$/, reason: 'KRaft has no SCRAM' },
+  { before: '3.7', path: /\/maxTimestamp$/, reason: 'the last offset of the batch is returned (KAFKA-16310)' },
+  { before: '3.8', path: /^groups\/[^/]+\/type$/, value: '', reason: 'ListGroups has no types' },
+];
+
+ensureInstalled();
+await ensureBuilt();
+const chosen = process.argv.slice(2);
+for (const release of RELEASES.filter((each) => chosen.length === 0 || chosen.some((one) => each.startsWith(one)))) {
+  const data = mkdtempSync(join(tmpdir(), 'kafka-3-'));
+  const what = `a directory of Kafka ${release} goes to Samsa and back: clients see the same`;
+  try {
+    console.log(`ok ${what} (${await thereAndBack(release, data)} values)`);
+    rmSync(data, { recursive: true, force: true });
+  } catch (error) {
+    process.exitCode = 1;
+    console.log(`not ok ${what}: ${String(error?.stack ?? error)}\n# its directory is kept: ${data}`);
+  }
+}
+
+async function thereAndBack(release, data) {
+  const first = await onKafka(release, data, async (address) => {
+    await fill(address, 1);
+    return dump(address);
+  });
+  const samsa = await startSamsa({ home: { data }, settings: [...settings, SNAPSHOTS], env: { CLUSTER_ID } });
+  let continued;
+  try {
+    assertSame(release, first, await dump(samsa.address));
+    await fill(samsa.address, 2, { more: true });
+    continued = await dump(samsa.address);
+  } finally {
+    await samsa.stop({ keepData: true });
+  }
+  const snapshots = readdirSync(join(data, '__cluster_metadata-0')).filter((name) => name.endsWith('.checkpoint'));
+  assert.notDeepEqual(snapshots, [], 'metadata snapshots');
+  return assertSame(release, continued, await onKafka(release, data, dump));
+}
+
+async function onKafka(release, data, work) {
+  const options = { kafka3: release, hasStaticVoters: true, clusterId: CLUSTER_ID, java: loggingJvm, log: 'pipe' };
+  const kafka = await startKafka({ ...options, logDirs: [data], settings });
+  try {
+    return await work(kafka.address);
+  } finally {
+    await kafka.stop();
+  }
+}
+
+function assertSame(release, wanted, found) {
+  const { compared, differences } = compare(wanted, found);
+  const known = ofOlderReleases.filter(({ before }) => release < before);
+  assert.deepEqual(settle(differences, known).left.map(describe), []);
+  return compared;
+}
