@@ -1,6 +1,6 @@
 import type { FromSchema } from '../../src/http/open-api/from-schema.ts';
 import type { newTopic, topicDetails, topicList } from '../../src/http/open-api/topics.ts';
-import { get, patch, post, put, remove } from './request.ts';
+import { get, patch, post, remove } from './request.ts';
 
 type TopicList = FromSchema<typeof topicList>;
 type ListedTopic = TopicList['topics'][number];
@@ -45,9 +45,12 @@ export function setReplicationFactor(name: string, replicationFactor: number): P
   return patch('topics', { topics: [name], replicationFactor });
 }
 
-/** @param replicas ids of brokers, the leader first */
-export function setReplicas(name: string, partition: number, replicas: readonly number[]): Promise<void> {
-  return put(`${pathOf(name)}/replicas/${partition}`, { replicas });
+/**
+ * Starts an operation of the broker.
+ * @param replicas ids of brokers, the leader first
+ */
+export function setReplicas(topic: string, partition: number, replicas: readonly number[]): Promise<void> {
+  return post('cluster/moves', { partitions: [{ topic, partition, replicas }] });
 }
 
 export function emptyTopic(name: string): Promise<void> {

@@ -1,6 +1,7 @@
 /** Dialogs that change the partitions of a topic. Each says what will happen before it is done. */
 import { Modal, NativeSelect, TextInput } from '@mantine/core';
 import { useState } from 'react';
+import { electLeaders } from '../api/cluster.ts';
 import {
   type Partition,
   setPartitionCount,
@@ -94,8 +95,10 @@ export function ChangeReplicas({ topic, partition: before, onClose }: ChangeRepl
     return { value: id, label, isDisabled: state !== 'up' && !old.includes(id) };
   });
   const save = async (): Promise<void> => {
-    await setReplicas(topic, partition, replicas);
-    tell(`Changed partition ${partition}`);
+    // If the chosen leader is the preferred one already, there is nothing to reassign.
+    if (replicas.join() === old.join()) await electLeaders({ topic, partition });
+    else await setReplicas(topic, partition, replicas);
+    tell(`Changing partition ${partition}`);
     onClose();
   };
   return (

@@ -34,7 +34,8 @@ export function TopicPage({ name, tab = 'messages' }: TopicPageProps) {
   const [draft, setDraft] = useState<Message | 'new'>();
   const [sent, setSent] = useState(0);
   const [asked, setAsked] = useState<'empty' | 'delete'>();
-  const messages = topic === undefined ? 'Its messages' : `Its ${counted(allMessages(topic), 'message')}`;
+  const messages =
+    topic === undefined || topic.offline > 0 ? 'Its messages' : `Its ${counted(allMessages(topic), 'message')}`;
   const title = (
     <PageTitle title={name}>
       <a className="parent" href={href(['topics'])}>
@@ -57,7 +58,7 @@ export function TopicPage({ name, tab = 'messages' }: TopicPageProps) {
         {title}
         <TopicMark topic={topic} />
         <span className="facts">{topic !== undefined && factsOf(topic)}</span>
-        {canWrite && (
+        {canWrite && topic?.internal !== true && (
           <div className="actions">
             <Button variant="default" onClick={() => setAsked('empty')}>
               Empty

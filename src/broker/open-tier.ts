@@ -1,7 +1,8 @@
 /** Connects tiered storage with the other parts of the broker. Its code is loaded only if the broker has a store. */
 import { ConfigError } from '../config/config-error.ts';
+import { REMOTE_METADATA_TOPIC } from '../config/system-topics.ts';
 import { MOST_FAILING_TOPICS, TIER_REPORT, type TierReport } from '../config/tier-report.ts';
-import { hasRemoteStorage, REMOTE_METADATA_TOPIC } from '../config/tiered-storage.ts';
+import { hasRemoteStorage } from '../config/tiered-storage.ts';
 import { ConfigResource, configResource, type MetadataDelta } from '../metadata/image/image.ts';
 import type { MetadataNode } from '../metadata/metadata-node.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';

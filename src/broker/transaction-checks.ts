@@ -6,7 +6,7 @@ import {
 } from '../../protocol/schema/24-add-partitions-to-txn.ts';
 import { unlessAborted } from '../client/unless-aborted.ts';
 import { partitionForKey } from '../collections/java-hash.ts';
-import { TRANSACTION_STATE_TOPIC } from '../coordinator/internal-topics.ts';
+import { TRANSACTION_STATE_TOPIC } from '../config/system-topics.ts';
 import type { MetadataImage } from '../metadata/image/image.ts';
 import { TransactionVerifier, type VerificationRequest } from '../replication/transactions/transaction-verifier.ts';
 import { TransactionalWrites } from '../replication/transactions/transactional-writes.ts';

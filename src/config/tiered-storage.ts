@@ -1,13 +1,14 @@
 /** The configs of tiered storage (KIP-405, KIP-950, KIP-1241): their effective values, and Kafka's checks of them. */
+
 import { KafkaError } from '../../protocol/errors.ts';
 import type { TieringConfig } from '../log/log-config.ts';
 import type { BrokerConfig } from './broker-config.ts';
 import type { topicKeys } from './catalogue/topic.ts';
 import { ConfigError } from './config-error.ts';
 import type { Settings } from './settings.ts';
+import { isInternalTopic, REMOTE_METADATA_TOPIC } from './system-topics.ts';
 import { splitList } from './value.ts';
 
-export const REMOTE_METADATA_TOPIC = '__remote_log_metadata';
 export const REMOTE_STORAGE_ENABLE = 'remote.storage.enable';
 /**
  * The stored value of `remote.storage.enable` if it comes from the broker's default, not from the user. Kafka ignores the case of
@@ -27,11 +28,10 @@ const AS_RETENTION = -2;
 const NO_LIMIT = -1;
 const UNITS = ['bytes', 'ms'] as const;
 const SYSTEM_ENABLE = 'remote.log.storage.system.enable';
-const LOCAL_TOPICS = ['__consumer_offsets', '__transaction_state', '__share_group_state', REMOTE_METADATA_TOPIC];
 
 /** Internal topics are never tiered. */
 export function staysLocal(topic: string): boolean {
-  return LOCAL_TOPICS.includes(topic);
+  return isInternalTopic(topic) || topic === REMOTE_METADATA_TOPIC;
 }
 
 /** Whether this node has a store. Kafka's switch is not needed, but can turn it off. */

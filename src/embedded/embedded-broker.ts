@@ -53,7 +53,7 @@ export class EmbeddedBroker extends EmbeddedClient implements AsyncDisposable {
 
   constructor({ launched, relaunch, topics, clock, faults, earlierTopics, wallClock, cleanUp }: EmbeddedParts) {
     // Other brokers of the cluster can be embedded as well.
-    super(`samsa-embedded-${launched.broker.settings.text('node.id')}`);
+    super(`samsa-embedded-${launched.broker.settings.text('node.id')}`, launched.broker.settings);
     this.#launched = launched;
     this.#relaunch = relaunch;
     this.wallClock = wallClock;

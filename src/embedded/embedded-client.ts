@@ -8,6 +8,7 @@ import { type ProducedMessage, produceMessages } from '../client/produced-messag
 import type { ProduceOptions } from '../client/producer.ts';
 import { Transactions } from '../client/transactions/transactions.ts';
 import { refuseUnknown } from '../collections/refuse-unknown.ts';
+import { SCHEMAS_TOPIC, SystemTopics } from '../config/system-topics.ts';
 import type { Clock } from '../platform/clock.ts';
 import { type ConnectionOptions, DEFAULT_CLIENT_ID } from '../queue/connection.ts';
 import { Queue, type QueueOptions } from '../queue/queue.ts';
@@ -53,12 +54,15 @@ export interface WaitOptions {
 /** The functions with which tests write, read and wait, on an embedded broker or cluster. */
 export abstract class EmbeddedClient {
   readonly #transactionalId: string;
+  readonly #systemTopics: SystemTopics;
   #transactions: Transactions;
   /** Aborted when the content disappears, by a reset or close. */
   #gone = new AbortController();
   readonly #queues = new Set<Pick<Queue, 'close'>>();
 
-  constructor(transactionalId: string) {
+  constructor(transactionalId: string, settings: { text(key: string): string | null | undefined }) {
+    const schemasTopic = settings.text('schema.registry.topic') ?? SCHEMAS_TOPIC;
+    this.#systemTopics = new SystemTopics(schemasTopic, 'Use reset() to start afresh');
     this.#transactionalId = transactionalId;
     this.#transactions = new Transactions(transactionalId);
   }
@@ -206,7 +210,9 @@ export abstract class EmbeddedClient {
     throwIfFailed(created!, `CreateTopics of ${name}`);
   }
 
+  /** Rejects with INVALID_REQUEST for a system topic, such as `_schemas`. */
   async deleteTopic(name: string): Promise<void> {
+    this.#systemTopics.refuse(name, 'deleting it');
     const [deleted] = await this.openLink().deleteTopics([name]);
     throwIfFailed(deleted!, `DeleteTopics of ${name}`);
   }
@@ -216,10 +222,10 @@ export abstract class EmbeddedClient {
     return this.openLink().topicMetadata(name, { allowAutoTopicCreation: false });
   }
 
-  /** The names of all topics except internal ones. */
+  /** The names of all topics except system topics. */
   async topics(): Promise<string[]> {
     const { topics } = await this.client.metadata(null);
-    return topics.flatMap(({ name, isInternal }) => (isInternal || name === null ? [] : [name])).sort();
+    return topics.flatMap(({ name }) => (name === null || this.#systemTopics.has(name) ? [] : [name])).sort();
   }
 
   /**

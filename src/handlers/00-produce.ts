@@ -6,7 +6,7 @@ import { ErrorCode, type ErrorName, KafkaError, toKafkaError } from '../../proto
 import { BATCH_HEADER_BYTES, LOG_OVERHEAD_BYTES } from '../../protocol/records/batch.ts';
 import { produceRequest, produceResponse } from '../../protocol/schema/00-produce.ts';
 import type { Decoded, Encodable } from '../../protocol/schema/table.ts';
-import { isInternalTopic } from '../coordinator/internal-topics.ts';
+import { isInternalTopic } from '../config/system-topics.ts';
 import { InvalidRecordError } from '../log/appends/invalid-record-error.ts';
 import type { AppendInfo, AppendListener, TransactionRules } from '../log/log.ts';
 import { AclOperation } from '../metadata/image/acls.ts';

@@ -4,7 +4,7 @@ import { ErrorCode, KafkaError } from '../../protocol/errors.ts';
 import { metadataRequest, metadataResponse } from '../../protocol/schema/03-metadata.ts';
 import type { Decoded, Encodable } from '../../protocol/schema/table.ts';
 import { ZERO_UUID } from '../../protocol/wire/uuid-text.ts';
-import { isInternalTopic } from '../coordinator/internal-topics.ts';
+import { isInternalTopic } from '../config/system-topics.ts';
 import { AclOperation } from '../metadata/image/acls.ts';
 import { isReplicaOffline, type MetadataImage, type TopicImage } from '../metadata/image/image.ts';
 import { mayDoToCluster, mayDoToTopic, topicForbidden } from './access/access.ts';

@@ -4,8 +4,8 @@ import { ErrorCode, type ErrorName, KafkaError, toKafkaError } from '../../proto
 import { offsetFetchRequest, offsetFetchResponse } from '../../protocol/schema/09-offset-fetch.ts';
 import type { Decoded } from '../../protocol/schema/table.ts';
 import { ZERO_UUID } from '../../protocol/wire/uuid-text.ts';
+import { GROUP_METADATA_TOPIC } from '../config/system-topics.ts';
 import type { FetchedOffset, GroupReader, TopicPartitionOfGroup } from '../coordinator/group/requests.ts';
-import { GROUP_METADATA_TOPIC } from '../coordinator/internal-topics.ts';
 import { AclOperation } from '../metadata/image/acls.ts';
 import { groupForbidden, mayDoToGroup, mayDoToTopic } from './access/access.ts';
 import type { BrokerContext } from './context.ts';

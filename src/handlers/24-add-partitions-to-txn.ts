@@ -8,7 +8,7 @@ import {
   addPartitionsToTxnResponse,
 } from '../../protocol/schema/24-add-partitions-to-txn.ts';
 import type { Decoded } from '../../protocol/schema/table.ts';
-import { isInternalTopic } from '../coordinator/internal-topics.ts';
+import { isInternalTopic } from '../config/system-topics.ts';
 import type { PartitionsRequest } from '../coordinator/transaction/requests.ts';
 import { AclOperation } from '../metadata/image/acls.ts';
 import { checkTransactionalIdAccess, clusterForbidden, mayActAsNode, mayDoToTopic } from './access/access.ts';

@@ -6,7 +6,7 @@ import { ErrorCode, KafkaError, toKafkaError } from '../../protocol/errors.ts';
 import { buildEndTxnMarker } from '../../protocol/records/control.ts';
 import { writeTxnMarkersRequest, writeTxnMarkersResponse } from '../../protocol/schema/27-write-txn-markers.ts';
 import type { Decoded } from '../../protocol/schema/table.ts';
-import { GROUP_METADATA_TOPIC } from '../coordinator/internal-topics.ts';
+import { GROUP_METADATA_TOPIC } from '../config/system-topics.ts';
 import type { TopicPartition } from '../log/log.ts';
 import { AclOperation } from '../metadata/image/acls.ts';
 import { clusterForbidden, mayActAsNode, mayDoToCluster } from './access/access.ts';

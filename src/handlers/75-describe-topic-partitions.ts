@@ -5,7 +5,7 @@ import {
   describeTopicPartitionsResponse,
 } from '../../protocol/schema/75-describe-topic-partitions.ts';
 import type { Encodable } from '../../protocol/schema/table.ts';
-import { isInternalTopic } from '../coordinator/internal-topics.ts';
+import { isInternalTopic } from '../config/system-topics.ts';
 import { AclOperation } from '../metadata/image/acls.ts';
 import { isReplicaOffline, type MetadataImage, type PartitionRegistration } from '../metadata/image/image.ts';
 import { mayDoToTopic } from './access/access.ts';

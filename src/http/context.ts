@@ -1,6 +1,7 @@
 import type { FastifyRequest } from 'fastify';
 import type { LocalClient } from '../client/local/local-client.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
+import type { SystemTopics } from '../config/system-topics.ts';
 import type { Clock } from '../platform/clock.ts';
 import type { Logger } from '../platform/logging/logger.ts';
 import type { Scheduler } from '../platform/scheduler.ts';
@@ -22,6 +23,7 @@ export interface HttpContext {
   readonly executor: Executor;
   readonly logger: Logger;
   readonly origins: Origins;
+  readonly systemTopics: SystemTopics;
   /** Aborted when the server stops. Streams and waiting requests then end. */
   readonly stopping: AbortSignal;
   /** Counts open connections and streams for metrics. */

@@ -9,7 +9,7 @@ import { produceRequest, produceResponse } from '../../protocol/schema/00-produc
 import { fetchRequest, fetchResponse } from '../../protocol/schema/01-fetch.ts';
 import { listOffsetsRequest, listOffsetsResponse } from '../../protocol/schema/02-list-offsets.ts';
 import type { Decoded, Encodable, Message } from '../../protocol/schema/table.ts';
-import { REMOTE_METADATA_TOPIC } from '../config/tiered-storage.ts';
+import { REMOTE_METADATA_TOPIC } from '../config/system-topics.ts';
 import { type MetadataImage, NO_LEADER, type TopicImage } from '../metadata/image/image.ts';
 import type { Clock } from '../platform/clock.ts';
 import type { Logger } from '../platform/logging/logger.ts';

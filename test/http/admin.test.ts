@@ -93,8 +93,8 @@ test.each<[string, string, object | undefined, number, RegExp]>([
   ['PATCH', '/topics/t', { partitions: 1 }, 400, /2 partition/],
   ['PATCH', '/topics/t', { partitions: 3, replicationFactor: 1 }, 400, /replicationFactor/],
   ['PATCH', '/topics', { topics: ['t'], partitions: 3, replicationFactor: 2 }, 400, /2 replicas need as many brokers/],
-  ['PUT', '/topics/t/replicas/0', { replicas: [7] }, 400, /7/],
-  ['PUT', '/topics/t/replicas/2', { replicas: [1] }, 404, /no partition 2/],
+  ['POST', '/cluster/moves', { partitions: [{ topic: 't', partition: 0, replicas: [7] }] }, 400, /no live broker 7/],
+  ['POST', '/cluster/moves', { partitions: [{ topic: 't', partition: 2, replicas: [1] }] }, 404, /no partition t-2/],
   ['DELETE', '/topics/t/messages?before=1', undefined, 400, /needs a partition/],
   ['DELETE', '/topics/t/messages?partiton=1', undefined, 400, /did you mean partition/],
   ['POST', '/cluster/elections', { unclean: true }, 400, /needs a topic/],
@@ -219,7 +219,6 @@ describe('with logins and ACLs', () => {
       ['PATCH', '/cluster/brokers/default/configs', { configs: { 'log.retention.ms': 1000 } }],
       ['PATCH', '/topics/t', { partitions: 2 }],
       ['PATCH', '/topics', { topics: ['t'], replicationFactor: 1, preview: true }],
-      ['PUT', '/topics/t/replicas/0', { replicas: [1] }],
       ['DELETE', '/topics/t/messages'],
       ['GET', '/users'],
       ['PUT', '/users/dora', { password: 'x' }],
@@ -261,5 +260,5 @@ test('internal topics cannot grow, be emptied or be deleted', async () => {
     await http.call('DELETE', '/topics/__transaction_state/messages'),
     await http.call('DELETE', '/topics/__transaction_state'),
   ];
-  for (const { status, body } of answers) expect(`${status} ${body.detail}`).toMatch(/^400 .*own topic/);
+  for (const { status, body } of answers) expect(`${status} ${body.detail}`).toMatch(/^400 .*is a system topic/);
 });

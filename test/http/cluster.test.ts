@@ -13,13 +13,17 @@ test('a cluster is watched and changed through one broker', { tags: 'long' }, as
     return text === '' ? undefined : JSON.parse(text);
   };
   const first = async (topic: string) => (await call('GET', `/topics/${topic}`)).partitions[0];
+  const reassign = async (topic: string, replicas: number[]) => {
+    await call('POST', '/cluster/moves', { partitions: [{ topic, partition: 0, replicas }] });
+    await expect.poll(() => call('GET', '/cluster/operation')).toMatchObject({ operation: { state: 'done' } });
+  };
   const health = async () => {
     const { nodes, findings } = await call('GET', '/cluster');
     return { nodes, texts: findings.map(({ text }: { text: string }) => text) };
   };
 
   for (const name of ['thin', 'safe']) await call('POST', '/topics', { name, partitions: 1, replicationFactor: 1 });
-  await call('PUT', '/topics/thin/replicas/0', { replicas: [3] });
+  await reassign('thin', [3]);
   await expect.poll(() => first('thin')).toMatchObject({ leader: 3, replicas: [3] });
   await call('PATCH', '/topics', { topics: ['safe'], replicationFactor: 3 });
   await expect.poll(() => call('GET', '/cluster/operation')).toMatchObject({ operation: { state: 'done' } });
@@ -28,7 +32,7 @@ test('a cluster is watched and changed through one broker', { tags: 'long' }, as
     [2, 1, 3],
     [3, 2, 1],
   ]) {
-    await call('PUT', '/topics/safe/replicas/0', { replicas });
+    await reassign('safe', replicas);
     await expect.poll(() => first('safe')).toMatchObject({ leader: replicas[0], replicas });
   }
   await call('PATCH', '/cluster/brokers/2/configs', { configs: { 'log.retention.ms': '1 hour' } });
@@ -55,7 +59,7 @@ test('a cluster is watched and changed through one broker', { tags: 'long' }, as
   await call('POST', '/cluster/elections', {});
   await expect.poll(() => first('safe')).toMatchObject({ leader: 3 });
 
-  await call('PUT', '/topics/thin/replicas/0', { replicas: [2, 3] });
+  await reassign('thin', [2, 3]);
   await expect.poll(async () => (await first('thin')).inSyncReplicas).toHaveLength(2);
   await cluster.kill(3);
   await expect.poll(() => first('thin')).toMatchObject({ inSyncReplicas: [2] });

@@ -9,6 +9,7 @@ import { systemRandom } from '../../src/platform/random.ts';
 // The broker would load it on first use, within a test's timeout.
 import '../../src/http/server/http-server.ts';
 import { cli } from '../cli/client/support.ts';
+import { POLL_TIMEOUT_MS } from '../support/timeouts.ts';
 
 const configs = { 'http.listeners': 'http://127.0.0.1:0' };
 
@@ -71,7 +72,7 @@ test('the total is unknown while a partition has no leader', async () => {
   await fill(cluster);
   await commit([0, 1, 2], 9);
   await cluster.stop(3);
-  await cluster.waitFor(async () => (await get('/topics/t')).offline === 1, 30_000);
+  await cluster.waitFor(async () => (await get('/topics/t')).offline === 1, POLL_TIMEOUT_MS);
   expect((await get('/groups')).groups).toMatchObject([{ lag: null }]);
   expect(await v3('lag-summary')).toMatchObject({ message: expect.stringMatching(/lag of t-\d is unknown/) });
   expect(await headline()).toMatch(/lag at least 2 \(unknown in 1 partition\)$/);

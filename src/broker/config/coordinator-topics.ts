@@ -1,13 +1,14 @@
 /** The internal topics of the coordinators and of tiered storage, as the broker's configuration wants them. */
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import { ConfigError } from '../../config/config-error.ts';
-import { allowsTieredTopics, REMOTE_METADATA_TOPIC } from '../../config/tiered-storage.ts';
-import type { CoordinatorTopic } from '../../coordinator/coordinators.ts';
 import {
   GROUP_METADATA_TOPIC,
+  REMOTE_METADATA_TOPIC,
   SHARE_GROUP_STATE_TOPIC,
   TRANSACTION_STATE_TOPIC,
-} from '../../coordinator/internal-topics.ts';
+} from '../../config/system-topics.ts';
+import { allowsTieredTopics } from '../../config/tiered-storage.ts';
+import type { CoordinatorTopic } from '../../coordinator/coordinators.ts';
 import type { GrowingTopic } from '../../metadata/controller-config.ts';
 
 /** Topics whose replication factor is not set. */

@@ -5,6 +5,7 @@ import { addAdminCommands } from './admin-commands.ts';
 import { collect, integer, type Run, withClientOptions, withMoveOptions } from './options.ts';
 import type { ClientEnvironment, ClientFlags } from './session.ts';
 
+const FORCE = ['--force', 'allow a change that can destroy a system topic, such as _schemas'] as const;
 const SCHEMAS_TOPIC = ['--schemas-topic <name>', 'the topic of the schema registry (default: _schemas)'] as const;
 
 export interface CommandHost {
@@ -39,7 +40,7 @@ function addTopicCommands(program: Command, run: Run): void {
   const topic = program.command('topic').description('list, describe, create, alter and delete topics');
   withClientOptions(topic.command('list'))
     .description('list topics with their sizes')
-    .option('--internal', 'include internal topics')
+    .option('--internal', 'include system topics, such as __consumer_offsets and _schemas')
     .action((flags) => run(flags, (session, actions) => actions.listTopics(session, flags)));
   withClientOptions(topic.command('describe'))
     .description('show leaders, replicas, offsets and configuration of topics')
@@ -61,11 +62,13 @@ function addTopicCommands(program: Command, run: Run): void {
     .option('-r, --replication-factor <n>', 'the new number of replicas; min.insync.replicas follows', integer)
     .option('-c, --config <key=value>', 'a configuration value to set', collect)
     .option('--unset <key>', 'a configuration value to reset to its default', collect)
+    .option(...FORCE)
     .action((names, flags) => run(flags, (session, actions) => actions.alterTopics(session, names, flags)));
   withClientOptions(topic.command('delete'))
     .description('delete topics and their records')
     .argument('<topic...>')
     .option('--if-exists', 'do not fail if a topic does not exist')
+    .option(...FORCE)
     .action((names, flags) => run(flags, (session, actions) => actions.deleteTopics(session, names, flags)));
 }
 
@@ -115,6 +118,7 @@ function addConfigCommands(program: Command, run: Run): void {
     .option('--append', 'add the values to the current lists')
     .option('--subtract', 'remove the values from the current lists')
     .option('--validate-only', 'only check whether the change would be accepted')
+    .option(...FORCE)
     .action((type, name, pairs, flags) =>
       run(flags, (session, actions) => actions.setConfig(session, type, name, pairs, flags)),
     );
@@ -123,8 +127,9 @@ function addConfigCommands(program: Command, run: Run): void {
     .argument('<type>')
     .argument('<name>')
     .argument('<key...>')
+    .option(...FORCE)
     .action((type, name, keys, flags) =>
-      run(flags, (session, actions) => actions.unsetConfig(session, type, name, keys)),
+      run(flags, (session, actions) => actions.unsetConfig(session, type, name, keys, flags)),
     );
 }
 

@@ -10,6 +10,7 @@ import {
 } from '../../client/configs.ts';
 import { byText } from './output.ts';
 import { parseAssignment, type Session, UsageError } from './session.ts';
+import { type ForceFlag, systemTopicsOf } from './system-topics.ts';
 
 /** The names on the command line: those of `kafka-configs --entity-type`, in the singular. */
 const TYPES: Readonly<Record<string, number>> = {
@@ -119,7 +120,7 @@ export async function getConfig(
   }
 }
 
-export interface SetConfigFlags {
+export interface SetConfigFlags extends ForceFlag {
   readonly append?: boolean;
   readonly subtract?: boolean;
   readonly validateOnly?: boolean;
@@ -139,7 +140,7 @@ export async function setConfig(
       ? ConfigOperation.SUBTRACT
       : ConfigOperation.SET;
   const configs = assignments.map(parseAssignment).map(([name, value]) => ({ name, value, configOperation }));
-  await alter(session, resource(typeText, nameText), configs, flags.validateOnly === true);
+  await alter(session, resource(typeText, nameText), configs, flags);
 }
 
 export async function unsetConfig(
@@ -147,17 +148,26 @@ export async function unsetConfig(
   typeText: string,
   nameText: string,
   keys: readonly string[],
+  flags: ForceFlag,
 ): Promise<void> {
   const configs = keys.map((name) => ({ name, value: null, configOperation: ConfigOperation.DELETE }));
-  await alter(session, resource(typeText, nameText), configs, false);
+  await alter(session, resource(typeText, nameText), configs, flags);
 }
 
 async function alter(
   { cluster, output }: Session,
   wanted: ConfigResource,
   changes: readonly ConfigChange[],
-  validateOnly: boolean,
+  { validateOnly = false, force = false }: SetConfigFlags,
 ): Promise<void> {
+  if (wanted.type === ConfigResourceType.TOPIC && !force) {
+    // The result of subtracting is another value than the given one.
+    const results = changes.map(({ name, value, configOperation }) => ({
+      name,
+      value: configOperation === ConfigOperation.SUBTRACT ? null : value,
+    }));
+    (await systemTopicsOf(cluster)).refuseConfigs(wanted.name, results);
+  }
   await alterConfigs(cluster, wanted, changes, { validateOnly });
   const names = changes.map(({ name }) => name);
   output.json({ changed: validateOnly ? [] : names });

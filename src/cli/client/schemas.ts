@@ -1,6 +1,8 @@
 /** Keys and values with schemas. The command line reads the registry's topic itself, so it needs no URL, also with Apache Kafka. */
+
 import type { Cluster } from '../../client/cluster.ts';
 import type { ConsumedMessage, Message } from '../../client/messages.ts';
+import { SCHEMAS_TOPIC } from '../../config/system-topics.ts';
 import { Scheduler } from '../../platform/scheduler.ts';
 import type { SchemaRegistry } from '../../schemas/registry.ts';
 import type { SchemaChoice } from '../../schemas/values.ts';
@@ -24,7 +26,7 @@ export class Schemas {
   readonly #scheduler: Scheduler;
   #registry: SchemaRegistry | undefined;
 
-  constructor(cluster: Cluster, topic = '_schemas') {
+  constructor(cluster: Cluster, topic = SCHEMAS_TOPIC) {
     this.#cluster = cluster;
     this.#topic = topic;
     this.#scheduler = new Scheduler(cluster.ports.clock);

@@ -2,7 +2,12 @@
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { createTopicsRequest, createTopicsResponse } from '../../../protocol/schema/19-create-topics.ts';
 import { deleteTopicsRequest, deleteTopicsResponse } from '../../../protocol/schema/20-delete-topics.ts';
-import { changeTopics, planTopicChanges, type TopicChange } from '../../client/admin/topic-changes.ts';
+import {
+  changeTopics,
+  planTopicChanges,
+  refuseSystemTopicChanges,
+  type TopicChange,
+} from '../../client/admin/topic-changes.ts';
 import type { TopicMetadata } from '../../client/cluster.ts';
 import { ConfigResourceType } from '../../client/configs.ts';
 import { errorOf, throwIfFailed } from '../../client/errors.ts';
@@ -13,6 +18,7 @@ import { showTransfers } from './cluster/moves.ts';
 import { configEntries } from './configs.ts';
 import { byText, type Output } from './output.ts';
 import { parseAssignment, type Session, UsageError } from './session.ts';
+import { type ForceFlag, systemTopicsOf } from './system-topics.ts';
 
 const CREATE_TOPICS = [createTopicsRequest, createTopicsResponse] as const;
 const DELETE_TOPICS = [deleteTopicsRequest, deleteTopicsResponse] as const;
@@ -29,14 +35,16 @@ export interface CreateTopicFlags {
 
 export interface AlterTopicFlags
   extends MoveFlags,
+    ForceFlag,
     Pick<CreateTopicFlags, 'partitions' | 'replicationFactor' | 'config'> {
   readonly unset?: readonly string[];
 }
 
 export async function listTopics({ cluster, output }: Session, flags: { internal?: boolean }): Promise<void> {
   const { topics } = await cluster.metadata(null);
+  const hidden = flags.internal === true ? undefined : await systemTopicsOf(cluster);
   const rows = topics
-    .filter(({ isInternal }) => flags.internal === true || !isInternal)
+    .filter(({ name }) => hidden?.has(name ?? '') !== true)
     .map(({ name, partitions }) => ({
       topic: name ?? '',
       partitions: partitions.length,
@@ -157,6 +165,7 @@ export async function alterTopics(
   const configs = Object.fromEntries([...unset.map((key) => [key, null]), ...config.map(parseAssignment)]);
   const wish = { topics, partitions, replicationFactor, configs };
   const plan = await planTopicChanges(cluster, wish);
+  if (flags.force !== true) refuseSystemTopicChanges(plan, await systemTopicsOf(cluster));
   for (const change of plan.topics) output.line(`${change.topic}: ${changeText(change)}`);
   if (dryRun) showTransfers(session, plan.moves);
   return stoppable(session, async (signal) => {
@@ -179,8 +188,12 @@ function changeText({ partitions, replicationFactor, configs }: TopicChange): st
 export async function deleteTopics(
   { cluster, output }: Session,
   names: readonly string[],
-  flags: { ifExists?: boolean },
+  flags: ForceFlag & { ifExists?: boolean },
 ): Promise<void> {
+  if (flags.force !== true) {
+    const systemTopics = await systemTopicsOf(cluster);
+    for (const name of names) systemTopics.refuse(name, 'deleting it');
+  }
   const body = { topicNames: [...names], timeoutMs: cluster.config.requestTimeoutMs };
   const { responses } = await (await cluster.any()).send(DELETE_TOPICS, body, { maxVersion: DELETE_TOPICS_VERSION });
   const outcomes = responses.map((answer) => {

@@ -17,22 +17,8 @@ const LIST_REASSIGNMENTS = [listPartitionReassignmentsRequest, listPartitionReas
 /** A live broker. One that `isClosed` gets no new replicas: it is cordoned, or is being removed. */
 type Broker = Pick<ClusterMetadata['brokers'][number], 'nodeId' | 'rack'> & { readonly isClosed?: boolean };
 
-/** Resolves when the controller has begun. Old replicas stay until the new ones are in sync. */
-export async function reassign(
-  cluster: Cluster,
-  name: string,
-  partitions: readonly { readonly partitionIndex: number; readonly replicas: readonly number[] }[],
-): Promise<void> {
-  const body = { timeoutMs: cluster.config.requestTimeoutMs, topics: [{ name, partitions }] };
-  const answer = await (await cluster.any()).send(ALTER_REASSIGNMENTS, body);
-  throwIfFailed(answer, `topic ${name}`);
-  for (const { partitions: results } of answer.responses) {
-    for (const result of results) throwIfFailed(result, `partition ${result.partitionIndex} of the topic ${name}`);
-  }
-}
-
 /**
- * Begins moves of many topics, or cancels those with null `replicas`. Unlike `reassign` it skips partitions that are gone.
+ * Begins moves of many topics, or cancels those with null `replicas`. Skips partitions that are gone.
  * Unless `mayResize`, the controller refuses to change a replication factor, which a plan from outdated metadata might do.
  */
 export async function alterReassignments(

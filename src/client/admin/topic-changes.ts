@@ -2,7 +2,9 @@
  * Changes the replicas, partitions and configs of many topics. `min.insync.replicas` follows the replicas: it falls before
  * they move, and rises when the new ones are in sync, so that producers with acks=all never fail.
  */
+
 import { KafkaError } from '../../../protocol/errors.ts';
+import type { SystemTopics } from '../../config/system-topics.ts';
 import type { Cluster } from '../cluster.ts';
 import { alterConfigs, ConfigOperation, ConfigResourceType, describeConfigs } from '../configs.ts';
 import { unlessDeleted } from '../errors.ts';
@@ -83,6 +85,17 @@ export async function planTopicChanges(cluster: Cluster, wish: TopicWish): Promi
     if (minIsr !== undefined) minIsrs.set(name, minIsr);
   }
   return { topics, moves, minIsrs };
+}
+
+/** Throws INVALID_REQUEST if the plan would damage a system topic. Its replicas may change. */
+export function refuseSystemTopicChanges({ topics }: TopicPlan, systemTopics: SystemTopics): void {
+  for (const { topic, partitions, configs } of topics) {
+    if (partitions !== null) systemTopics.refuse(topic, 'adding partitions');
+    systemTopics.refuseConfigs(
+      topic,
+      configs.map(({ name, to }) => ({ name, value: to })),
+    );
+  }
 }
 
 /**

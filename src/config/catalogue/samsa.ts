@@ -1,3 +1,4 @@
+import { SCHEMAS_TOPIC } from '../system-topics.ts';
 import type { ConfigKey } from './key.ts';
 
 /** Samsa's own keys: limits that Kafka does not have, logging, and HTTP. */
@@ -96,5 +97,5 @@ export const samsaKeys = {
   'samsa.remote.storage.timeout.ms': { type: 'INT', default: '30000', importance: 'LOW', valid: '[1,...]' },
   'schema.registry': { type: 'STRING', default: 'full', importance: 'MEDIUM', valid: '[full, read-only, off]' },
   'schema.registry.listeners': { type: 'LIST', default: '', importance: 'MEDIUM' },
-  'schema.registry.topic': { type: 'STRING', default: '_schemas', importance: 'LOW' },
+  'schema.registry.topic': { type: 'STRING', default: SCHEMAS_TOPIC, importance: 'LOW' },
 } as const satisfies Record<string, ConfigKey>;

@@ -2,6 +2,7 @@
  * The consumer groups of one broker. Finds the shard of each group among the partitions of __consumer_offsets that this
  * broker leads. Methods reject with a `KafkaError` if the whole request fails.
  */
+
 import { type ErrorName, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import { partitionForKey } from '../../collections/java-hash.ts';
 import { GROUP_METADATA_TOPIC } from '../../config/system-topics.ts';
@@ -13,7 +14,6 @@ import type { Logger } from '../../platform/logging/logger.ts';
 import type { Random } from '../../platform/random.ts';
 import type { Scheduler } from '../../platform/scheduler.ts';
 import type { Coordinator } from '../coordinators.ts';
-import { GROUP_METADATA_TOPIC } from '../internal-topics.ts';
 import { CoordinatorRuntime } from '../runtime/coordinator-runtime.ts';
 import { asCoordinatorError, toCoordinatorError } from '../runtime/errors.ts';
 import type { PartitionWriter, TransactionEnd } from '../runtime/partition-writer.ts';

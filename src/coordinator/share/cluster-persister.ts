@@ -4,9 +4,9 @@
  */
 import { type ErrorName, KafkaError } from '../../../protocol/errors.ts';
 import { partitionForKey } from '../../collections/java-hash.ts';
+import { SHARE_GROUP_STATE_TOPIC } from '../../config/system-topics.ts';
 import type { MetadataImage } from '../../metadata/image/image.ts';
 import type { Clock, Timer } from '../../platform/clock.ts';
-import { SHARE_GROUP_STATE_TOPIC } from '../internal-topics.ts';
 import { coordinatorKey } from './coordinator-key.ts';
 import type { Persister, ReadState, SharePartitionKey, StateSummary, StateWrite } from './persister.ts';
 import { furthest } from './state-batches.ts';

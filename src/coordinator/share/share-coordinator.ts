@@ -4,13 +4,13 @@
  */
 import { KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import { partitionForKey } from '../../collections/java-hash.ts';
+import { SHARE_GROUP_STATE_TOPIC } from '../../config/system-topics.ts';
 import type { Change, MetadataImage, TopicImage } from '../../metadata/image/image.ts';
 import { BackgroundTasks } from '../../platform/background-tasks.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { Logger } from '../../platform/logging/logger.ts';
 import type { Scheduler } from '../../platform/scheduler.ts';
 import type { Coordinator } from '../coordinators.ts';
-import { SHARE_GROUP_STATE_TOPIC } from '../internal-topics.ts';
 import { CoordinatorRuntime } from '../runtime/coordinator-runtime.ts';
 import { asCoordinatorError, fulfilled, toCoordinatorError } from '../runtime/errors.ts';
 import type { PartitionWriter, TopicPartition } from '../runtime/partition-writer.ts';

@@ -4,12 +4,12 @@
  */
 import { type ErrorName, KafkaError } from '../../../protocol/errors.ts';
 import { partitionForKey } from '../../collections/java-hash.ts';
+import { TRANSACTION_STATE_TOPIC } from '../../config/system-topics.ts';
 import type { MetadataImage } from '../../metadata/image/image.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { Logger } from '../../platform/logging/logger.ts';
 import type { Scheduler } from '../../platform/scheduler.ts';
 import type { Coordinator } from '../coordinators.ts';
-import { TRANSACTION_STATE_TOPIC } from '../internal-topics.ts';
 import { CoordinatorRuntime } from '../runtime/coordinator-runtime.ts';
 import { asCoordinatorError, fulfilled, toCoordinatorError } from '../runtime/errors.ts';
 import type { PartitionWriter } from '../runtime/partition-writer.ts';

@@ -65,7 +65,7 @@ export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
   }
 
   private constructor(parts: EmbeddedClusterParts) {
-    super('samsa-embedded');
+    super('samsa-embedded', parts.nodes[0]!.broker.settings);
     this.#parts = parts;
     this.brokers = parts.nodes;
     this.faults = parts.faults;

@@ -2,7 +2,7 @@
 import { cluster } from './cluster.ts';
 import { configChanges } from './configs.ts';
 import { listOf, objectOf, partition, topicName } from './schemas.ts';
-import { newReplicas, newTopic, topicGrowth } from './topics.ts';
+import { newTopic, topicGrowth } from './topics.ts';
 
 const count = { type: 'integer' } as const;
 const countOrNull = { type: ['integer', 'null'] } as const;
@@ -78,7 +78,13 @@ export const chosenMoves = bodyOf(
         properties: {
           topic: topicName,
           partition,
-          replicas: { ...newReplicas.properties.replicas, description: 'Ids of brokers. The first is to lead' },
+          replicas: {
+            type: 'array',
+            items: { type: 'integer', minimum: 0, maximum: partition.maximum },
+            minItems: 1,
+            maxItems: 1000,
+            description: 'IDs of brokers. The first is the preferred leader',
+          },
           log_dirs: { type: 'array', items: text, description: 'For each replica a path, or `any`' },
         },
         required: ['topic', 'partition', 'replicas'],

@@ -6,7 +6,10 @@ const MAX_PARTITIONS = 10_000;
 const summary = {
   name: topicName,
   topicId: { type: 'string' },
-  internal: { type: 'boolean', description: 'Whether it is an internal topic' },
+  internal: {
+    type: 'boolean',
+    description: 'Whether it is a system topic, such as `__consumer_offsets` or `_schemas`',
+  },
   partitions: { type: 'integer' },
   replicationFactor: { type: 'integer' },
   offline: { type: 'integer', description: 'The number of partitions without a leader' },
@@ -119,24 +122,6 @@ export const topicGrowth = {
   required: ['partitions'],
   additionalProperties: false,
   examples: [{ partitions: 6 }],
-} as const;
-
-export const partitionParams = objectOf({ name: topicName, partition });
-
-export const newReplicas = {
-  type: 'object',
-  properties: {
-    replicas: {
-      type: 'array',
-      items: { type: 'integer', minimum: 0, maximum: partition.maximum },
-      minItems: 1,
-      maxItems: 1000,
-      description: 'Ids of brokers. The first is the preferred leader, and leads at once if it is in sync',
-    },
-  },
-  required: ['replicas'],
-  additionalProperties: false,
-  examples: [{ replicas: [2, 3, 1] }],
 } as const;
 
 export const messageDeletion = {

@@ -9,7 +9,6 @@ import { topicTiers } from '../../client/tiers.ts';
 import { refuseUnknownTopicConfigs } from '../../config/topic-config.ts';
 import { unitOf, withoutUnit } from '../../config/units.ts';
 import type { HttpContext } from '../context.ts';
-import { refuseInternal } from '../internal-topics.ts';
 import type { FromSchema } from '../open-api/from-schema.ts';
 import { failures } from '../open-api/schemas.ts';
 import { newTopic, topicDetails, topicList, topicParams, topicSummary } from '../open-api/topics.ts';
@@ -43,7 +42,7 @@ export function topicRoutes(app: FastifyInstance, context: HttpContext): void {
       const { topics } = await cluster.metadata(null);
       const there = topics.filter(({ errorCode }) => errorCode === ErrorCode.NONE);
       const sizes = request.query.sizes ? await topicSizes(cluster, there) : [];
-      const listed = there.map((topic, at) => ({ ...summary(topic), ...sizes[at] }));
+      const listed = there.map((topic, at) => ({ ...summary(topic, context), ...sizes[at] }));
       return { topics: listed.sort((a, b) => (a.name < b.name ? -1 : 1)) };
     },
   );
@@ -74,7 +73,7 @@ export function topicRoutes(app: FastifyInstance, context: HttpContext): void {
       ]);
       throwIfFailed(created!, `Creating ${name}`);
       reply.status(201).header('location', `/topics/${name}`);
-      return summary(await topicNamed(client, name));
+      return summary(await topicNamed(client, name), context);
     },
   );
 
@@ -88,7 +87,7 @@ export function topicRoutes(app: FastifyInstance, context: HttpContext): void {
         response: { 200: { description: 'The topic', ...topicDetails }, ...failures },
       },
     },
-    async (request) => describe(context.clientOf(request), request.params.name),
+    async (request) => describe(context.clientOf(request), request.params.name, context),
   );
 
   app.delete<TopicRoute>(
@@ -103,7 +102,7 @@ export function topicRoutes(app: FastifyInstance, context: HttpContext): void {
     },
     async (request, reply) => {
       const { name } = request.params;
-      refuseInternal(name);
+      context.systemTopics.refuse(name, 'deleting it');
       const [deleted] = await context.clientOf(request).deleteTopics([name]);
       const error = errorOf(deleted!, `Deleting ${name}`);
       if (error !== null) throw error;
@@ -116,11 +115,11 @@ function topicNamed(client: LocalClient, name: string): Promise<TopicMetadata> {
   return client.topicMetadata(name, { allowAutoTopicCreation: false });
 }
 
-function summary({ name, topicId, isInternal, partitions }: TopicMetadata): Topic {
+function summary({ name, topicId, partitions }: TopicMetadata, { systemTopics }: HttpContext): Topic {
   return {
     name: name ?? '',
     topicId,
-    internal: isInternal,
+    internal: systemTopics.has(name ?? ''),
     partitions: partitions.length,
     replicationFactor: partitions[0]?.replicaNodes.length ?? 0,
     offline: partitions.filter(({ leaderId }) => leaderId < 0).length,
@@ -129,7 +128,11 @@ function summary({ name, topicId, isInternal, partitions }: TopicMetadata): Topi
   };
 }
 
-async function describe(client: LocalClient, name: string): Promise<FromSchema<typeof topicDetails>> {
+async function describe(
+  client: LocalClient,
+  name: string,
+  context: HttpContext,
+): Promise<FromSchema<typeof topicDetails>> {
   const topic = await topicNamed(client, name);
   const { partitions } = topic;
   const indexes = partitions.flatMap(({ partitionIndex, leaderId }) => (leaderId < 0 ? [] : [partitionIndex]));
@@ -141,7 +144,7 @@ async function describe(client: LocalClient, name: string): Promise<FromSchema<t
   const tiers = await topicTiers(client.cluster, topic, configs ?? []);
   const own = configs?.filter(({ configSource }) => configSource === SET_FOR_TOPIC);
   return {
-    ...summary(topic),
+    ...summary(topic, context),
     partitions: partitions.map(({ partitionIndex, leaderId, replicaNodes, isrNodes }) => ({
       partition: partitionIndex,
       leader: leaderId,

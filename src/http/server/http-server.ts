@@ -10,6 +10,7 @@ import { KafkaError } from '../../../protocol/errors.ts';
 import type { Broker } from '../../broker/broker.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import type { HttpEndpoint } from '../../config/listeners/http-listeners.ts';
+import { SystemTopics } from '../../config/system-topics.ts';
 import { type Clock, SystemClock } from '../../platform/clock.ts';
 import type { Logger } from '../../platform/logging/logger.ts';
 import { RepeatedWarnings } from '../../platform/logging/repeated-warnings.ts';
@@ -139,6 +140,7 @@ export class HttpServer {
       executor: broker.executor,
       logger,
       origins: new Origins(config),
+      systemTopics: new SystemTopics(config.schemaRegistryTopic),
       stopping: stopping.signal,
       open: metrics.open,
       loginOf: (request) => authentication.loginOf(request),

@@ -3,7 +3,7 @@
  * running broker.
  */
 
-import { REMOTE_METADATA_TOPIC } from '../../config/tiered-storage.ts';
+import { survivesReset } from '../../config/system-topics.ts';
 import type { ControllerConfig } from '../controller-config.ts';
 import { quotaEntityParts } from '../image/client-quotas.ts';
 import { ConfigResource, configResource, type MetadataImage } from '../image/image.ts';
@@ -22,8 +22,7 @@ export function resetMetadata(
 ): Decision<string[]> {
   const writer = new RecordWriter(state);
   const records: MetadataRecord[] = [];
-  // Without the list of remote segments, nobody would delete the objects of the removed topics.
-  const topics = [...state.topicsByName.values()].filter(({ name }) => name !== REMOTE_METADATA_TOPIC);
+  const topics = [...state.topicsByName.values()].filter(({ name }) => !survivesReset(name));
   for (const { id } of topics) records.push(writer.write('RemoveTopicRecord', { topicId: id }));
   for (const [key, configs] of state.configsByResource) {
     const { type: resourceType, name: resourceName } = configResource(key);

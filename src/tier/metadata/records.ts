@@ -9,7 +9,7 @@ import { remotePartitionDeleteMetadataRecord } from '../../../protocol/schema/re
 import type { Decoded } from '../../../protocol/schema/table.ts';
 import { DecodeError } from '../../../protocol/wire/decode-error.ts';
 import { murmur2 } from '../../collections/java-hash.ts';
-import { REMOTE_METADATA_TOPIC } from '../../config/tiered-storage.ts';
+import { REMOTE_METADATA_TOPIC } from '../../config/system-topics.ts';
 import { openFrame, writeFrame } from '../../metadata/image/record-frame.ts';
 
 /** The position of a state is its number in records. */

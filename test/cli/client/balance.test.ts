@@ -1,11 +1,12 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { updateFeaturesRequest, updateFeaturesResponse } from '../../../protocol/schema/57-update-features.ts';
-import { listReassignments, reassign } from '../../../src/client/admin/replicas.ts';
+import { listReassignments } from '../../../src/client/admin/replicas.ts';
 import { clientConfig } from '../../../src/client/client-config.ts';
 import { Cluster } from '../../../src/client/cluster.ts';
 import { startCluster } from '../../../src/index.ts';
 import { SystemClock } from '../../../src/platform/clock.ts';
 import { systemRandom } from '../../../src/platform/random.ts';
+import { reassign } from '../../support/reassign.ts';
 import { POLL_TIMEOUT_MS } from '../../support/timeouts.ts';
 import { type CliOptions, cli } from './support.ts';
 

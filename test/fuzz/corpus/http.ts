@@ -20,7 +20,6 @@ const own: Call[] = [
   ['GET /topics/NAME/stream?offset=0:0,1:0&key=k&format=base64'],
   ['GET /topics/NAME'],
   ['PATCH /topics/NAME/configs', { configs: { 'retention.ms': '100000' }, preview: false }],
-  ['PUT /topics/NAME/replicas/0', { replicas: [1] }],
   ['POST /groups/NAME/offsets', { to: 'earliest', topic: 'NAME', partition: 0, preview: false }],
   ['GET /groups/NAME'],
   ['POST /queues/NAME-b/settings', { startAt: 'earliest', attempts: 2, lockMs: 20_000, retryDelayMs: 0 }],

@@ -1,12 +1,13 @@
 /** Damage, crashes and changes of settings that must neither cost tiered records nor leave objects behind. */
+
 import { expect, it } from 'vitest';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import { createPartitionsRequest, createPartitionsResponse } from '../../../protocol/schema/37-create-partitions.ts';
-import { reassign } from '../../../src/client/admin/replicas.ts';
 import { alterConfigs, ConfigOperation, ConfigResourceType } from '../../../src/client/configs.ts';
 import type { SimulatedMachine } from '../../../src/platform/simulation/simulated-machine.ts';
 import * as api from '../../support/apis.ts';
+import { reassign } from '../../support/reassign.ts';
 import { MINUTE_MS, TieredCluster, TOPIC } from './tiered-cluster.ts';
 
 const CREATE_PARTITIONS = [createPartitionsRequest, createPartitionsResponse] as const;

@@ -1,12 +1,13 @@
 /** Readers get records from the store as they get local ones. */
+
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { ErrorCode } from '../../../protocol/errors.ts';
-import { reassign } from '../../../src/client/admin/replicas.ts';
 import { Cluster } from '../../../src/client/cluster.ts';
 import { Fetcher } from '../../../src/client/fetch.ts';
 import { EARLIEST } from '../../../src/client/offsets.ts';
 import { ConnectionError } from '../../../src/net/client-socket.ts';
 import * as api from '../../support/apis.ts';
+import { reassign } from '../../support/reassign.ts';
 import { MINUTE_MS, TieredCluster, TOPIC } from './tiered-cluster.ts';
 
 const [MAX_TIMESTAMP, EARLIEST_LOCAL, LATEST_TIERED, EARLIEST_PENDING_UPLOAD] = [-3, -4, -5, -6];

@@ -1,13 +1,14 @@
 /** Replicas of tiered partitions: new replicas, the losers of an unclean election, and moves between log directories. */
+
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import { buildEndTxnMarker } from '../../../protocol/records/control.ts';
 import { carryOut } from '../../../src/client/admin/moves.ts';
 import { electLeaders } from '../../../src/client/admin/partitions.ts';
-import { reassign } from '../../../src/client/admin/replicas.ts';
 import { Tier } from '../../../src/tier/tier.ts';
 import * as api from '../../support/apis.ts';
+import { reassign } from '../../support/reassign.ts';
 import { SECURE } from '../secure-settings.ts';
 import { MINUTE_MS, TIER_SETTINGS, TieredCluster, TOPIC } from './tiered-cluster.ts';
 

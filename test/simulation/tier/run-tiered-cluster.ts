@@ -1,6 +1,6 @@
 /** The history of a cluster whose topics are tiered. Segments are tiny and leave the disks at once, and the store fails, too. */
 import { batches, records } from '../../../protocol/records/batch.ts';
-import { REMOTE_METADATA_TOPIC } from '../../../src/config/tiered-storage.ts';
+import { REMOTE_METADATA_TOPIC } from '../../../src/config/system-topics.ts';
 import { decodeRemoteRecord, type SegmentState } from '../../../src/tier/metadata/records.ts';
 import { RemoteLog } from '../../../src/tier/partitions/remote-log.ts';
 import type { StoreFaults } from '../../../src/tier/stores/simulated-store.ts';

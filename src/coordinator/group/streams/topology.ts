@@ -4,8 +4,8 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import { KafkaError } from '../../../../protocol/errors.ts';
+import { isInternalTopic } from '../../../config/system-topics.ts';
 import { invalidTopicName } from '../../../metadata/control/topic-names.ts';
-import { isInternalTopic } from '../../internal-topics.ts';
 import type { ValueOf } from '../modern/modern-records.ts';
 
 export type Topology = ValueOf<'StreamsGroupTopology'>;

@@ -98,7 +98,9 @@ export function configRoutes(app: FastifyInstance, context: HttpContext): void {
     };
     const alter = async (request: FastifyRequest<{ Params: Params }>, changes: readonly ConfigChange[]) => {
       const { client } = await Scope.of(context, request);
-      await alterConfigs(client.cluster, resourceOf(owner, request.params), changes);
+      const resource = resourceOf(owner, request.params);
+      if (resource.type === ConfigResourceType.TOPIC) context.systemTopics.refuseConfigs(resource.name, changes);
+      await alterConfigs(client.cluster, resource, changes);
     };
 
     app.get<{ Params: Params }>(owner.route, read);

@@ -72,6 +72,7 @@ export function topicRoutes(app: FastifyInstance, context: HttpContext): void {
   app.patch<NewCount>(`${TOPICS}/:topic`, { schema: { body: newCount } }, async (request) => {
     const scope = await Scope.of(context, request);
     const { topic } = request.params;
+    context.systemTopics.refuse(topic, 'adding partitions');
     const { partitions_count: count } = request.body;
     const body = { topics: [{ name: topic, count, assignments: null }], timeoutMs: TIMEOUT_MS, validateOnly: false };
     const { results } = await scope.client.request(CREATE_PARTITIONS, CREATE_PARTITIONS_VERSION, body);
@@ -80,6 +81,7 @@ export function topicRoutes(app: FastifyInstance, context: HttpContext): void {
   });
   app.delete<{ Params: TopicParams }>(`${TOPICS}/:topic`, async (request, reply) => {
     const { client } = await Scope.of(context, request);
+    context.systemTopics.refuse(request.params.topic, 'deleting it');
     const [deleted] = await client.deleteTopics([request.params.topic]);
     const error = errorOf(deleted!, `Deleting ${request.params.topic}`);
     if (error !== null) throw error;

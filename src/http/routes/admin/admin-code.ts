@@ -13,4 +13,4 @@ export { changeFeatures, listFeatures } from '../../../client/admin/nodes/featur
 export { planNodeRemoval, removeNode } from '../../../client/admin/nodes/removal.ts';
 export { planReplacement, replaceNode } from '../../../client/admin/nodes/replacement.ts';
 export { listThrottles, removeThrottles, setThrottle } from '../../../client/admin/throttles.ts';
-export { changeTopics, planTopicChanges } from '../../../client/admin/topic-changes.ts';
+export { changeTopics, planTopicChanges, refuseSystemTopicChanges } from '../../../client/admin/topic-changes.ts';

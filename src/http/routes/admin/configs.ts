@@ -71,6 +71,7 @@ export function configRoutes(app: FastifyInstance, context: HttpContext): void {
         }));
         const before = new Map((await read(request)).map((config) => [config.name, config]));
         for (const { name } of changes) if (!before.has(name)) refuseUnknown(name, level);
+        if (level === 'topic') context.systemTopics.refuseConfigs(resource.name, changes);
         await alterConfigs(context.clientOf(request).cluster, resource, changes, { validateOnly: preview });
         const told = changes.map(({ name, value }) => {
           const { value: from = null, inherited = null, isSecret = isSecretKey(name) } = before.get(name) ?? {};

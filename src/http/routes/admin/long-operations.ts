@@ -4,7 +4,6 @@ import { KafkaError } from '../../../../protocol/errors.ts';
 import { count } from '../../../client/health/finding.ts';
 import { unitOf, withoutUnit } from '../../../config/units.ts';
 import type { HttpContext } from '../../context.ts';
-import { refuseInternal } from '../../internal-topics.ts';
 import type { FromSchema } from '../../open-api/from-schema.ts';
 import {
   balancing,
@@ -173,7 +172,7 @@ export function longOperationRoutes(app: FastifyInstance, context: HttpContext, 
       ]);
       const wish = { ...rest, configs: Object.fromEntries(values) };
       const planned = await admin.planTopicChanges(cluster, wish);
-      for (const { topic, partitions } of planned.topics) if (partitions !== null) refuseInternal(topic);
+      admin.refuseSystemTopicChanges(planned, context.systemTopics);
       const work: Work = (own, run) => admin.changeTopics(own, wish, planned, { ...run, bytesPerSecond });
       if (!preview && isLong) return start(request, reply, `Change of ${wish.topics.join(', ')}`, work);
       if (!preview)

@@ -1,29 +1,15 @@
-/** Changes of a topic's partitions: their number, their replicas, their messages. */
+/** Changes of a topic's partitions: their number and their messages. */
 
 import type { FastifyInstance } from 'fastify';
 import { KafkaError } from '../../../../protocol/errors.ts';
-import { addPartitions, deleteRecords, electLeaders } from '../../../client/admin/partitions.ts';
-import { reassign } from '../../../client/admin/replicas.ts';
+import { addPartitions, deleteRecords } from '../../../client/admin/partitions.ts';
 import type { Cluster, TopicMetadata } from '../../../client/cluster.ts';
 import type { HttpContext } from '../../context.ts';
-import { refuseInternal } from '../../internal-topics.ts';
 import type { FromSchema } from '../../open-api/from-schema.ts';
 import { failures } from '../../open-api/schemas.ts';
-import {
-  deletedMessages,
-  messageDeletion,
-  newReplicas,
-  partitionParams,
-  topicGrowth,
-  topicParams,
-} from '../../open-api/topics.ts';
+import { deletedMessages, messageDeletion, topicGrowth, topicParams } from '../../open-api/topics.ts';
 
 type TopicRoute = { Params: FromSchema<typeof topicParams> };
-
-const accepted = {
-  204: { description: 'Done. New replicas copy the messages in the background', type: 'null' },
-  ...failures,
-} as const;
 
 export function partitionRoutes(app: FastifyInstance, context: HttpContext): void {
   app.patch<TopicRoute & { Body: FromSchema<typeof topicGrowth> }>(
@@ -35,7 +21,7 @@ export function partitionRoutes(app: FastifyInstance, context: HttpContext): voi
         description: '`PATCH /topics` changes the number of replicas.',
         params: topicParams,
         body: topicGrowth,
-        response: accepted,
+        response: { 204: { description: 'The partitions were added', type: 'null' }, ...failures },
       },
     },
     async (request, reply) => {
@@ -44,33 +30,8 @@ export function partitionRoutes(app: FastifyInstance, context: HttpContext): voi
       const { cluster } = context.clientOf(request);
       const topic = await cluster.topic(name);
       if (partitions !== topic.partitions.length) {
-        refuseInternal(name);
+        context.systemTopics.refuse(name, 'adding partitions');
         await addPartitions(cluster, name, partitions);
-      }
-      reply.status(204);
-    },
-  );
-
-  app.put<{ Params: FromSchema<typeof partitionParams>; Body: FromSchema<typeof newReplicas> }>(
-    '/topics/:name/replicas/:partition',
-    {
-      schema: {
-        operationId: 'changePartition',
-        summary: 'Move the replicas of a partition, or choose its leader',
-        params: partitionParams,
-        body: newReplicas,
-        response: accepted,
-      },
-    },
-    async (request, reply) => {
-      const { name: topic, partition } = request.params;
-      const { replicas } = request.body;
-      const { cluster } = context.clientOf(request);
-      const [before] = await partitionsOf(cluster, topic, partition);
-      await reassign(cluster, topic, [{ partitionIndex: partition, replicas }]);
-      if (before!.leaderId >= 0 && before!.isrNodes.includes(replicas[0]!)) {
-        const [result] = await electLeaders(cluster, 'preferred', [{ topic, partition }]);
-        if (result?.error) throw result.error;
       }
       reply.status(204);
     },
@@ -96,7 +57,7 @@ export function partitionRoutes(app: FastifyInstance, context: HttpContext): voi
         throw new KafkaError('INVALID_REQUEST', `before=${before} needs a partition`);
       }
       const { cluster } = context.clientOf(request);
-      refuseInternal(topic);
+      context.systemTopics.refuse(topic, 'deleting its records');
       const chosen = await partitionsOf(cluster, topic, partition);
       const places = chosen.map(({ partitionIndex }) => ({ topic, partition: partitionIndex }));
       const starts = await deleteRecords(cluster, places, before).catch((failure) => {
