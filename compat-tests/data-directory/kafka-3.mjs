@@ -24,7 +24,7 @@ const SNAPSHOTS = 'metadata.log.max.record.bytes.between.snapshots=1';
 /** What older releases respond differently, on whoever's directory. `before` is the first release that agrees with Samsa. */
 const ofOlderReleases = [
   { before: '3.5', path: /^scram$/, reason: 'KRaft has no SCRAM' },
-  { before: '3.7', path: /\/maxTimestamp$/, reason: 'the last offset of the batch is returned (KAFKA-16310)' },
+  { before: '3.8', path: /\/maxTimestamp$/, reason: 'the last offset of the batch is returned (KAFKA-16310)' },
   { before: '3.8', path: /^groups\/[^/]+\/type$/, value: '', reason: 'ListGroups has no types' },
 ];
 
