@@ -123,6 +123,9 @@ async function fetchOffsets(
       if (toKafkaError(failure).error !== 'NOT_COORDINATOR') throw failure;
       // Another broker may have named this one as the coordinator before it has applied that metadata. librdkafka does not
       // retry after NOT_COORDINATOR: a consumer with assign() would never start.
+      const { brokers, topicsByName } = broker.image();
+      // A lone broker's metadata does not lag, so the topic was deleted with all groups, and the member must rejoin.
+      if (brokers.size === 1 && !topicsByName.has(GROUP_METADATA_TOPIC)) throw failure;
       await broker.topics.ensureInternal(GROUP_METADATA_TOPIC);
       return fetch();
     });

@@ -2,6 +2,7 @@ import { mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { ErrorCode } from '../../protocol/errors.ts';
 import { apis } from '../../protocol/index.ts';
 import { buildBatch } from '../../protocol/records/builder.ts';
 import { writeAssignment, writeSubscription } from '../../src/client/groups/consumer-protocol.ts';
@@ -592,6 +593,15 @@ describe('embedded broker', () => {
     await broker.reset();
     expect(await inPlace()).toEqual(asNew);
     await broker.produce('t', { value: 'a' });
+  });
+
+  test('a consumer that outlives a reset must find its coordinator again before it gets offsets', async () => {
+    const broker = await started();
+    const client = await connected(broker);
+    await client.request(findCoordinator, 4, { coordinatorKeys: ['g'] });
+    await broker.reset();
+    const { errorCode } = await client.request(offsetFetch, 7, { groupId: 'g', topics: null });
+    expect(errorCode).toBe(ErrorCode.NOT_COORDINATOR);
   });
 
   test('a producer that outlives a reset makes its topic again by its first record', async () => {
