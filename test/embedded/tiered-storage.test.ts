@@ -31,7 +31,7 @@ it('embedded readers, HTTP and share groups read records that have left the disk
   const response = await fetch(`${broker.httpUrl}/consume?topic=orders&partition=0&offset=0&max=1&wait=30000`);
   expect(await response.text()).toContain(values[0]);
   const refusal = await fetch(`${broker.httpUrl}/topics/__remote_log_metadata`, { method: 'DELETE' });
-  expect(await refusal.text()).toContain('would lose all tiered records');
+  expect(await refusal.text()).toContain('would lose the index of tiered records');
   const delivered: string[] = [];
   broker.queue('orders').process(({ value }) => void delivered.push(String(value)));
   await broker.waitFor(() => expect([...delivered].sort()).toEqual(values), POLL_TIMEOUT_MS);

@@ -21,7 +21,7 @@ async function usedDisk() {
   const life = await startLife(node, options);
   await life.shutDown();
   await node.close();
-  await fs.writeFile(`${DIRECTORY}/1.checkpoint.part`, '');
+  await fs.writeFile(`${DIRECTORY}/00000000000000000001-0000000001.checkpoint.part`, '');
   return { fs, options };
 }
 

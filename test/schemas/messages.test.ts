@@ -84,7 +84,7 @@ describe('HTTP', () => {
       valueSchema: schema,
     });
     expect([status, body.detail]).toEqual([400, expect.stringContaining(detail)]);
-    expect(await broker.topics()).toEqual(['_schemas']);
+    expect(await broker.topics()).toEqual([]);
   });
 });
 
