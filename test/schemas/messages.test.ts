@@ -99,3 +99,18 @@ test('samsa produce encodes, and samsa consume decodes unless it copies', async 
   expect(JSON.parse((await samsa('consume orders -e --json')).stdout).value).toBe(GRAZ.toString());
   expect(JSON.parse((await samsa('consume orders -e --json --decode')).stdout)).toMatchObject({ valueSchema });
 });
+
+test('samsa produce does not write decoded messages back without their schema', async () => {
+  const samsa = (args: string, stdin = '') => cli(broker.port, args.split(' '), { stdin });
+  await broker.produce('orders', { key: GRAZ, value: GRAZ });
+  const { stdout: decoded } = await samsa('consume orders -e --json --decode');
+  for (const [flags, missing] of [
+    ['--schema 1', '--key-schema'],
+    ['--key-schema 1', '--schema'],
+  ]) {
+    const refusal = { code: 2, stderr: expect.stringContaining(`add ${missing} 1`) };
+    expect(await samsa(`produce copy --json ${flags}`, decoded)).toMatchObject(refusal);
+  }
+  await samsa('produce copy --json --schema 1 --key-schema 1', decoded);
+  expect(await broker.records('copy')).toMatchObject([{ key: GRAZ, value: GRAZ }]);
+});

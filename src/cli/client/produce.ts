@@ -90,25 +90,39 @@ function jsonMessage(flags: ProduceFlags): (line: Buffer, number: number) => Mes
   }
   return (line, number) => {
     const where = `line ${number}`;
-    const { key, value, headers, timestamp } = parseJson(line, where);
+    const { key, value, headers, timestamp, keySchema, valueSchema } = parseJson(line, where);
+    if (keySchema && flags.keySchema === undefined) throw lacksSchema(where, 'key', `--key-schema ${keySchema.id}`);
+    if (valueSchema && flags.schema === undefined) throw lacksSchema(where, 'value', `--schema ${valueSchema.id}`);
     return toMessage({ key, value, headers, timestamp, partition }, `${where}: `);
   };
 }
 
+/** Writing the decoded JSON would silently replace Avro or Protobuf by text. */
+function lacksSchema(where: string, part: string, flag: string): UsageError {
+  const advice = `add ${flag} to encode it again, or copy the bytes with samsa consume --json, without --decode`;
+  return new UsageError(`${where} has a ${part} that was decoded with a schema: ${advice}`);
+}
+
+/** The schemas are those with which `samsa consume --json --decode` has decoded the message. */
+type JsonLine = JsonRecord & { readonly [Key in 'keySchema' | 'valueSchema']?: { readonly id: number } };
+
+const usedSchema = { type: 'object', properties: { id: { type: 'integer' } }, required: ['id'] };
 /** Those that `samsa consume --json` prints. */
 const PROPERTIES = ['key', 'value', 'headers', 'timestamp', 'topic', 'partition', 'offset', 'keySchema', 'valueSchema'];
 const ajv = new Ajv({ strict: false });
-const isMessage = ajv.compile<JsonRecord>({
+const isMessage = ajv.compile<JsonLine>({
   type: 'object',
   properties: {
     key: bytesSchema,
     value: bytesSchema,
     headers: headersSchema,
     timestamp: { type: 'integer', minimum: -1, maximum: Number.MAX_SAFE_INTEGER },
+    keySchema: usedSchema,
+    valueSchema: usedSchema,
   },
 });
 
-function parseJson(line: Buffer, where: string): JsonRecord {
+function parseJson(line: Buffer, where: string): JsonLine {
   if (!isUtf8(line)) throw new UsageError(`${where} is not UTF-8; write bytes as {"base64": …}`);
   let value: unknown;
   try {
