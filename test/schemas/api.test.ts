@@ -15,7 +15,7 @@ const [V1, V2] = [avro(['id']), avro(['id', optional('note')])];
 describe('subjects', () => {
   test('a schema has one id in all subjects, and a version in each', async () => {
     expect(await answer('GET /subjects')).toEqual([]);
-    expect(await broker.topics()).toEqual([]);
+    await expect(broker.getTopicMetadata('_schemas')).rejects.toMatchObject({ error: 'UNKNOWN_TOPIC_OR_PARTITION' });
     expect(await register('a', V1)).toMatchObject({ id: 1, version: 1 });
     expect(await register('a', V2)).toMatchObject({ id: 2, version: 2 });
     expect(await register('b%2Fc', V2)).toMatchObject({ id: 2, version: 1 });
