@@ -7,6 +7,7 @@ import { ErrorCode } from '../../protocol/errors.ts';
 import { alterConfigsRequest, alterConfigsResponse } from '../../protocol/schema/33-alter-configs.ts';
 import { startBroker } from '../../src/index.ts';
 import * as api from '../support/apis.ts';
+import { NEVER_MS } from '../support/timeouts.ts';
 
 const ENABLE = 'remote.storage.enable';
 /** Kafka's `ConfigSource`. */
@@ -22,7 +23,7 @@ async function topicWith(configs: Configs, ofBroker: Configs = {}) {
   onTestFinished(() => broker.close());
   const { client } = broker;
   const topics = [{ name: 'orders', numPartitions: 1, replicationFactor: 1, configs: listOf(configs) }];
-  const [created] = (await client.request(api.createTopics, 7, { topics, timeoutMs: 10_000 })).topics;
+  const [created] = (await client.request(api.createTopics, 7, { topics, timeoutMs: NEVER_MS })).topics;
   return {
     created: created?.configs?.find(({ name }) => name === ENABLE),
     async described() {

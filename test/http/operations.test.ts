@@ -3,7 +3,6 @@ import { expect, onTestFinished, test } from 'vitest';
 import { startCluster } from '../../src/embedded/start-cluster.ts';
 import { systemRandom } from '../../src/platform/random.ts';
 
-const timeout = 120_000;
 const NO_THROTTLES = { brokers: [], topics: [] };
 
 async function started(brokers: number) {
@@ -24,7 +23,7 @@ async function started(brokers: number) {
   return { cluster, through, call, shows, ends };
 }
 
-test('operations have a preview, and go on after their request', { timeout }, async () => {
+test('operations have a preview, and go on after their request', async () => {
   const { call, shows, ends } = await started(3);
   expect(await call('GET', '/cluster/operation')).toEqual({ status: 200, operation: null });
   const wish = { topics: ['ord*'], replicationFactor: 3, configs: { 'retention.ms': '1 hour' } };
@@ -65,7 +64,7 @@ test('operations have a preview, and go on after their request', { timeout }, as
   await shows('/cluster/throttles', NO_THROTTLES);
 });
 
-test('a stop, and the stop of its broker, leave no move and no throttle', { timeout, tags: 'long' }, async () => {
+test('a stop, and the stop of its broker, leave no move and no throttle', { tags: 'long' }, async () => {
   const { cluster, through, call, shows, ends } = await started(4);
   const to = (id: number, throttle = '1') => ({
     partitions: [{ topic: 'orders', partition: 0, replicas: [id] }],

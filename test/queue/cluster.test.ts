@@ -74,7 +74,7 @@ test('a worker turns away from an isolated leader, whether that answers it or no
       [0, 1, 2].map((partition) => ({ partition, value: `${partition}` })),
     );
     // Shorter than the two time-outs that requests to this broker would take.
-    await cluster.waitFor(() => done.size === 3, 50_000);
+    await cluster.waitFor(() => done.size === 3, POLL_TIMEOUT_MS);
   };
   await Promise.all([run(false), run(true)]);
 });

@@ -5,6 +5,7 @@ import { afterAll, afterEach, beforeAll, expect, expectTypeOf, test } from 'vite
 import { describeConfigsRequest, describeConfigsResponse } from '../../protocol/schema/32-describe-configs.ts';
 import { CONFIG_OF } from '../../src/client/share/queue-settings.ts';
 import { type EmbeddedBroker, type QueueMessage, Reject, startBroker, type Worker } from '../../src/index.ts';
+import { POLL_TIMEOUT_MS } from '../support/timeouts.ts';
 
 let broker: EmbeddedBroker;
 beforeAll(async () => {
@@ -18,7 +19,7 @@ function heldHandler() {
   const running: { message: QueueMessage; end(): void }[] = [];
   const handle = (message: QueueMessage) => new Promise<void>((end) => running.push({ message, end }));
   const nth = async (index: number) => {
-    await broker.waitFor(() => running.length > index, 20_000);
+    await broker.waitFor(() => running.length > index, POLL_TIMEOUT_MS);
     return running[index]!;
   };
   return { running, handle, nth };

@@ -7,6 +7,7 @@ import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from 'vi
 import { produceEach } from '../../src/http/produce-each.ts';
 import { type EmbeddedBroker, type Message, startBroker } from '../../src/index.ts';
 import { startTestBroker } from '../support/test-broker.ts';
+import { POLL_TIMEOUT_MS } from '../support/timeouts.ts';
 
 const QUEUE = pathToFileURL(join(import.meta.dirname, '..', '..', 'dist', 'queue', 'index.js'));
 const COMPACTED = { configs: { 'cleanup.policy': 'compact' } };
@@ -30,7 +31,7 @@ test.each([
     delete require('node:zlib').zstdCompressSync;
     import('${QUEUE}').then(({ queue }) => queue('jobs', { brokers: '${broker.bootstrapServers}' }).process(() => {}));`;
   const ended = await new Promise((resolve) => {
-    execFile(process.execPath, ['-e', program], { timeout: 20_000 }, (error, _, stderr) =>
+    execFile(process.execPath, ['-e', program], { timeout: POLL_TIMEOUT_MS }, (error, _, stderr) =>
       resolve({ code: error?.code, stderr }),
     );
   });

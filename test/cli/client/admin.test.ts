@@ -7,8 +7,7 @@ import { systemRandom } from '../../../src/platform/random.ts';
 import { POLL_TIMEOUT_MS } from '../../support/timeouts.ts';
 import { type CliOptions, cli } from './support.ts';
 
-const timeout = 90_000;
-const long = { timeout, tags: ['long'] };
+const long = { tags: ['long'] };
 
 async function started(brokers: number, configs = {}) {
   const cluster = await startCluster({ brokers, configs: { 'auto.leader.rebalance.enable': false, ...configs } });
@@ -54,7 +53,7 @@ test.each([
   expect(followingMinIsr(present, factor, isShrinking)).toBe(wanted);
 });
 
-test('topic alter changes all topics of a pattern, or none', { timeout }, async () => {
+test('topic alter changes all topics of a pattern, or none', async () => {
   const { samsa, json, topic, becomes, fails } = await started(3);
   for (const each of ['orders -p 2', 'orders.eu -p 4', 'other -p 1']) await samsa(`topic create ${each} -r 1`);
   await fails('topic alter orders* -p 3', 1, 'INVALID_PARTITIONS');
@@ -81,7 +80,7 @@ test('topic alter changes all topics of a pattern, or none', { timeout }, async 
   expect((await topic('orders')).configs).toEqual({ 'min.insync.replicas': '1' });
 });
 
-test('moves start from arguments and files, and leaders go back to their first replicas', { timeout }, async () => {
+test('moves start from arguments and files, and leaders go back to their first replicas', async () => {
   const { cluster, samsa, json, until, becomes, fails } = await started(3);
   await samsa('topic create my-orders -p 1 -r 1');
   await cluster.produce('my-orders', { value: 'tea' });
@@ -168,7 +167,7 @@ test('an unclean election needs a yes', long, async () => {
   await becomes('thin', { partitions: [{ leader: 5 }] });
 });
 
-test('features, votes and throttles change, but not in a dry run', { timeout }, async () => {
+test('features, votes and throttles change, but not in a dry run', async () => {
   const { cluster, samsa, json, until, fails } = await started(4);
   const levelOf = async (name: string) =>
     (await json('cluster features')).find(({ feature }: { feature: string }) => feature === name).level;

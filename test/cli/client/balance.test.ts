@@ -10,8 +10,6 @@ import { reassign } from '../../support/reassign.ts';
 import { POLL_TIMEOUT_MS } from '../../support/timeouts.ts';
 import { type CliOptions, cli } from './support.ts';
 
-const timeout = 90_000;
-
 /** Four brokers, of which the first three are voters. All replicas of `orders` begin on `replicas`. */
 async function lopsided(replicas: number[], configs = {}) {
   const cluster = await startCluster({ brokers: 4, configs });
@@ -42,7 +40,7 @@ async function lopsided(replicas: number[], configs = {}) {
   return { cluster, client, samsa, partitions, moving, until, throttles, values, indexes };
 }
 
-test('balance shows its moves, evens out replicas and leaders, and then has nothing to do', { timeout }, async () => {
+test('balance shows its moves, evens out replicas and leaders, and then has nothing to do', async () => {
   const { cluster, samsa, partitions, until, throttles, values, indexes } = await lopsided([1, 2]);
   await cluster.produce(
     'orders',
@@ -73,7 +71,7 @@ test('balance shows its moves, evens out replicas and leaders, and then has noth
   expect((await samsa('cluster balance --sample 0')).stdout).toBe('nothing to move\n');
 });
 
-test('throttled moves are cancelled by a signal, and by --stop', { timeout, tags: ['long'] }, async () => {
+test('throttled moves are cancelled by a signal, and by --stop', { tags: ['long'] }, async () => {
   const { cluster, samsa, moving, until, throttles, indexes } = await lopsided([1], {
     'replica.fetch.max.bytes': 1024,
   });
@@ -102,7 +100,7 @@ test('throttled moves are cancelled by a signal, and by --stop', { timeout, tags
   }
 });
 
-test('remove empties a broker, continues later, and refuses what cannot work', { timeout }, async () => {
+test('remove empties a broker, continues later, and refuses what cannot work', async () => {
   const { cluster, samsa, partitions, values, indexes } = await lopsided([4, 1]);
   await cluster.produce(
     'orders',
@@ -139,7 +137,6 @@ test('remove empties a broker, continues later, and refuses what cannot work', {
 });
 
 test('remove takes a voter out of the quorum under load, and waits for its stop', {
-  timeout,
   tags: ['long'],
 }, async () => {
   const { cluster, client, samsa, until, values } = await lopsided([3, 1]);
