@@ -48,6 +48,16 @@ test('deleting a queue removes its settings, and no other config of the group', 
   expect(await ownConfigs()).toMatch(/^share\.session\.timeout\.ms=50000 .*\n$/);
 });
 
+test('deleting a share group that no queue worker has configured keeps its configs', async () => {
+  await receive();
+  await cli(broker.port, ['config', 'unset', 'group', 'jobs', 'share.isolation.level']);
+  await broker.clock.advance(10_000);
+  await expect.poll(async () => (await callOn(broker.httpUrl, 'DELETE', '/groups/jobs')).status).toBe(204);
+  expect((await cli(broker.port, ['config', 'get', 'group', 'jobs'])).stdout).toContain(
+    'share.auto.offset.reset=earliest',
+  );
+});
+
 describe('receive, acknowledge, extend', () => {
   test('the first request gets what was sent before, without a wait, and each message once', async () => {
     await broker.produce('jobs', { key: 'k', value: '{"a":1}', headers: { h: 'v' }, timestamp: broker.clock.now() });

@@ -82,11 +82,11 @@ export function findGroup(cluster: Cluster, groupId: string): Promise<Group> {
  * while the group has members.
  */
 export async function deleteGroup(cluster: Cluster, groupId: string): Promise<void> {
-  const isQueue = await isShareGroup(cluster, groupId);
+  const mayBeQueue = await isShareGroup(cluster, groupId);
   await cluster.toCoordinator(groupId, DELETE_GROUPS, { groupsNames: [groupId] }, ({ results }) => {
     for (const result of results) throwIfFailed(result, `group ${groupId}`);
   });
-  if (isQueue) await removeQueueSettings(cluster, groupId);
+  if (mayBeQueue) await removeQueueSettings(cluster, groupId);
 }
 
 /** A share group's lag leaves out the messages after its start offset that are done. Its partitions have several members. */

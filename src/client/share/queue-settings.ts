@@ -115,8 +115,9 @@ export async function prepareQueue(
 }
 
 /**
- * Removes the configs that `prepareQueue` writes, which Kafka keeps after their group is deleted. A user without the permissions
- * for them leaves them in place.
+ * Removes the configs that `prepareQueue` writes, which Kafka keeps after their group is deleted. They stay if the user lacks the
+ * permissions, or if the group lacks a config that every queue has. Its consumers are then other clients, which would not write
+ * `share.auto.offset.reset` again, and so skip records.
  */
 export async function removeQueueSettings(cluster: Cluster, groupId: string): Promise<void> {
   const resource = { type: ConfigResourceType.GROUP, name: groupId };
@@ -125,7 +126,8 @@ export async function removeQueueSettings(cluster: Cluster, groupId: string): Pr
     const removals = (await describeConfigs(cluster, resource, { keys }))
       .filter(({ configSource }) => configSource === SET_FOR_GROUP)
       .map(({ name }) => ({ name, value: null, configOperation: ConfigOperation.DELETE }));
-    if (removals.length > 0) await alterConfigs(cluster, resource, removals);
+    const isQueue = OF_NEW_QUEUES.every(([key]) => removals.some(({ name }) => name === key));
+    if (isQueue) await alterConfigs(cluster, resource, removals);
   } catch (error) {
     if (!(error instanceof KafkaError) || error.error !== 'GROUP_AUTHORIZATION_FAILED') throw error;
   }
