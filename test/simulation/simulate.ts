@@ -16,6 +16,7 @@ import { runQuorum } from './quorum.ts';
 import { plantedShareBugs } from './share/planted-bugs.ts';
 import { runShareGroup } from './share/run-share-group.ts';
 import { plantedTierBugs, runTieredCluster } from './tier/run-tiered-cluster.ts';
+import type { LostRecord } from './transactions/history.ts';
 import { runTransactions } from './transactions/run-transactions.ts';
 
 /** Throws a `Violation`. */
@@ -55,6 +56,10 @@ async function simulate(run: Simulation): Promise<void> {
         counts.lostRecords += loss.to - loss.from;
         console.log(`seed ${seed}: excused: ${describeLoss(loss)}`);
       }
+      for (const { partition, offset } of (hasLosses(result) && result.deduplicated) || []) {
+        counts.lostRecords++;
+        console.log(`seed ${seed}: excused: the write at ${partition}:${offset} was deduplicated under a reused epoch`);
+      }
       if (seeds.length === 1) console.log(`seed ${seed}:`, inspect(result, { depth: 1 }));
     } catch (failure) {
       counts.failed++;
@@ -64,7 +69,9 @@ async function simulate(run: Simulation): Promise<void> {
   }
 }
 
-function hasLosses(result: unknown): result is { readonly excusedLosses: readonly Loss[] } {
+function hasLosses(
+  result: unknown,
+): result is { readonly excusedLosses: readonly Loss[]; readonly deduplicated?: readonly LostRecord[] } {
   return typeof result === 'object' && result !== null && 'excusedLosses' in result;
 }
 

@@ -90,6 +90,10 @@ export class LossWatch {
     );
   }
 
+  tookFrom(topic: string): boolean {
+    return this.excused.some(({ partition }) => partition.startsWith(`${topic}-`));
+  }
+
   get lostRecords(): LostRecord[] {
     return this.excused.flatMap(({ partition, batches: lost }) =>
       lost.flatMap((batch) =>

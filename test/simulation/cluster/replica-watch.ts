@@ -107,7 +107,12 @@ export function checkDisks(
   for (const { id, machine } of nodes) {
     for (const { name, isDirectory } of machine.disk.startup.list(LOG_DIR)) {
       const isPartition = isDirectory && /-\d+$/.test(name) && !name.startsWith('__cluster_metadata');
-      if (isPartition && !assigned.get(name)?.includes(id)) {
+      // A power failure can leave the directory of a new log empty. Nothing then proves that it is the broker's (ADR 0068).
+      if (
+        isPartition &&
+        !assigned.get(name)?.includes(id) &&
+        machine.disk.startup.list(`${LOG_DIR}/${name}`).length > 0
+      ) {
         throw new Violation(
           `broker ${id} still has ${basename(name)}, which belongs to ${assigned.get(name) ?? 'nobody'}`,
         );

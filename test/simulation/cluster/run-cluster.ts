@@ -17,8 +17,8 @@ import type { MetadataImage } from '../../../src/metadata/image/image.ts';
 import type { MemoryFileSystem } from '../../../src/platform/files/memory-file-system.ts';
 import { Violation } from '../../raft/simulation/safety.ts';
 import { BrokerCluster, imageOf, type Node } from '../broker-cluster.ts';
-import { changesOf, faultsOf, throwIfAny, within } from '../transactions/check-history.ts';
-import type { Outcome, Read } from '../transactions/history.ts';
+import { changesOf, deduplicatedWrites, faultsOf, throwIfAny, within } from '../transactions/check-history.ts';
+import type { LostRecord, Outcome, Read } from '../transactions/history.ts';
 import { Recorder } from '../transactions/recorder.ts';
 import { CLIENT_PROPERTIES, LATEST_MS, TransactionClients } from '../transactions/transaction-clients.ts';
 import { Timeout } from '../world.ts';
@@ -63,6 +63,8 @@ export interface ClusterRun {
   /** Leader epochs of all partitions. */
   readonly elections: number;
   readonly excusedLosses: readonly Loss[];
+  /** Writes that were lost because an excused loss made the coordinator reuse a producer epoch. */
+  readonly deduplicated: readonly LostRecord[];
 }
 
 /** Another kind of cluster for the same history. */
@@ -197,7 +199,9 @@ export async function runCluster(seed: number, troubleMs = TROUBLE_MS, variant =
   // Before anything waits for transactions: those hang after a loss, and a timeout would hide its cause.
   const written = await readAll(world, recorder, 'read_uncommitted', orders);
   const ofOrders = within(orders.map(partitionName), { transactions, reads: [], finalReads: [], copiedPartitions: [] });
-  throwIfAny(changesOf([], written, ofOrders.transactions, losses.lostRecords));
+  const deduplicatedIn = (reads: readonly Read[]): LostRecord[] =>
+    losses.tookFrom('__transaction_state') ? deduplicatedWrites(reads, transactions) : [];
+  throwIfAny(changesOf([], written, ofOrders.transactions, [...losses.lostRecords, ...deduplicatedIn(written)]));
 
   const { intact, copied } = unaffectedBy(losses);
   if (intact.length > 0) {
@@ -223,8 +227,9 @@ export async function runCluster(seed: number, troubleMs = TROUBLE_MS, variant =
   const finalReads = await readAll(world, recorder, 'read_committed', intact);
 
   const history = { transactions, reads: transactional.reads, finalReads, copiedPartitions: copied.map(partitionName) };
+  const deduplicated = deduplicatedIn(uncommitted);
   throwIfAny([
-    ...changesOf(ordinary.reads, uncommitted, transactions, losses.lostRecords),
+    ...changesOf(ordinary.reads, uncommitted, transactions, [...losses.lostRecords, ...deduplicated]),
     ...faultsOf(within(intact.map(partitionName), history)),
     ...outOfRange.flatMap(({ message }) => {
       const [, partition, offset] = /^(\S+) has no offset (\d+)/.exec(message) ?? [];
@@ -244,7 +249,13 @@ export async function runCluster(seed: number, troubleMs = TROUBLE_MS, variant =
   }
   const outcomes = { committed: 0, aborted: 0, unknown: 0 };
   for (const { outcome } of transactions) outcomes[outcome]++;
-  return { digest: world.digest, outcomes, elections: world.replicas.elections, excusedLosses: losses.excused };
+  return {
+    digest: world.digest,
+    outcomes,
+    elections: world.replicas.elections,
+    excusedLosses: losses.excused,
+    deduplicated,
+  };
 }
 
 /**
@@ -252,12 +263,13 @@ export async function runCluster(seed: number, troubleMs = TROUBLE_MS, variant =
  * the next one decide it. A copier that has lost its input, output or offsets skips or repeats messages.
  */
 function unaffectedBy(losses: LossWatch): { intact: TopicPartition[]; copied: TopicPartition[] } {
-  const hasLost = (topic: string): boolean => losses.excused.some(({ partition }) => partition.startsWith(`${topic}-`));
   const isIntact = (each: TopicPartition): boolean =>
-    !losses.took(partitionName(each)) && !hasLost('__transaction_state');
+    !losses.took(partitionName(each)) && !losses.tookFrom('__transaction_state');
   return {
     intact: [...orders, ...copies].filter(isIntact),
-    copied: orders.filter((each, i) => isIntact(each) && isIntact(copies[i]!) && !hasLost('__consumer_offsets')),
+    copied: orders.filter(
+      (each, i) => isIntact(each) && isIntact(copies[i]!) && !losses.tookFrom('__consumer_offsets'),
+    ),
   };
 }
 

@@ -1,6 +1,6 @@
 /** The checker of histories, with histories written by hand. */
 import { describe, expect, it } from 'vitest';
-import { changesOf, faultsOf } from './check-history.ts';
+import { changesOf, deduplicatedWrites, faultsOf } from './check-history.ts';
 import type { History, Read, Transaction, Write } from './history.ts';
 
 const NEVER = Number.POSITIVE_INFINITY;
@@ -172,4 +172,16 @@ describe('with an excused loss of a2 at p-0:1 and of a marker at p-0:2', () => {
       'lost write: r passed p-0:1 without l1',
     ]);
   });
+});
+
+it.each([
+  ['a later producer of the same transactional ID', 'copier.3#0', 60, true],
+  ['the same producer', 'copier.1#1', 60, false],
+  ['another transactional ID', 'writer.3#0', 60, false],
+  ['a producer without transactions', 'plain#3', 60, false],
+  ['an earlier producer, whose record was replaced', 'copier.0#0', 1, false],
+])('only a reused producer epoch explains a write at an occupied offset: %s', (_, name, sentAt, isDeduplicated) => {
+  const transactions = [transaction('copier.1#0', [write('a', 0, 10)]), transaction(name, [write('b', 0, sentAt)])];
+  const expected = isDeduplicated ? [{ partition: 'p-0', offset: 0, value: 'b' }] : [];
+  expect(deduplicatedWrites([read({ 0: 'a' })], transactions)).toEqual(expected);
 });

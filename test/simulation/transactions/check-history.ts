@@ -57,6 +57,23 @@ export function changesOf(
   ];
 }
 
+/**
+ * Writes that were acknowledged at the offset of an earlier write of the same transactional ID, by an earlier producer. A coordinator
+ * that has lost its latest records hands out a producer epoch again, and the leader then takes the first batch for a retry.
+ */
+export function deduplicatedWrites(finalReads: readonly Read[], transactions: readonly Transaction[]): LostRecord[] {
+  const contents = contentsOf(finalReads);
+  const written = writtenIn(transactions);
+  // Transactions are named `ID.PRODUCER#NUMBER`.
+  const producerOf = ({ name }: Transaction) => /^(\w+)\.(\d+)#/.exec(name)?.slice(1) ?? [];
+  return [...written.values()].flatMap(({ write: { partition, offset, value, sentAt }, transaction }) => {
+    const stored = written.get(contents.get(partition)?.get(offset) ?? '');
+    if (stored === undefined || stored.write.sentAt >= sentAt) return [];
+    const [[id, producer], [storedId, storedProducer]] = [producerOf(transaction), producerOf(stored.transaction)];
+    return id === storedId && producer !== storedProducer ? [{ partition, offset, value }] : [];
+  });
+}
+
 /** Throws a `Violation` with the first fault of each kind. One bug often breaks several guarantees. */
 export function throwIfAny(faults: readonly string[]): void {
   const byKind = new Map(faults.toReversed().map((fault) => [fault.split(':')[0], fault]));
