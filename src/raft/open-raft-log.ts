@@ -1,5 +1,5 @@
 /** Opens the log of `__cluster_metadata-0` as the quorum uses it. */
-import { resumeSession } from '../log/directories/disk-session.ts';
+import { isSameSession, recordSession } from '../log/directories/disk-session.ts';
 import { Log } from '../log/log.ts';
 import { defaultLogConfig, type LogConfig } from '../log/log-config.ts';
 import type { Clock } from '../platform/clock.ts';
@@ -35,7 +35,7 @@ export interface RaftLogOptions {
 /** As in Kafka, checks the whole log at every start, since it is read anyway. */
 export async function openRaftLog({ segments, ...options }: RaftLogOptions): Promise<RaftLog> {
   const isNew = !options.fs.startup.list(options.directory).some(({ name }) => name.endsWith('.log'));
-  return Log.open({
+  const log = await Log.open({
     ...options,
     topicPartition: { topic: METADATA_TOPIC, partition: 0 },
     topicId: METADATA_TOPIC_ID,
@@ -46,7 +46,9 @@ export async function openRaftLog({ segments, ...options }: RaftLogOptions): Pro
     isNew,
     recoveryPoint: 0,
     wasCleanlyClosed: false,
-    keptWrites: await resumeSession(options.fs, options.directory),
+    keptWrites: isSameSession(options.fs, options.directory),
     refusesDamage: true,
   });
+  await recordSession(options.fs, options.directory);
+  return log;
 }

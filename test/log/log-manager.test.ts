@@ -314,6 +314,24 @@ describe('LogManager', () => {
     await damaged.close();
   });
 
+  it('cuts a log at the writes that a power failure took, also if the first start after it was interrupted', async () => {
+    const { fs, open } = bench();
+    const log = await (await open()).getOrCreate(ORDERS, TOPIC_ID);
+    for (const value of values('v', 3)) await append(log, batch([value]));
+    await log.abandon();
+    // The machine has rebooted, and the second of three writes is lost.
+    const path = '/data/orders-0/00000000000000000000.log';
+    const size = batch(['v0']).length;
+    await fs.writeFile(path, (await fs.readFile(path)).fill(0, size, 2 * size));
+    await fs.writeFile('/data/.disk-session', 'before the reboot');
+    fs.inject({ operation: 'write', path: /orders-0/, code: 'ENOSPC', times: 1 });
+    await open().catch(() => {});
+    const recovered = await open();
+    // An empty batch in the hole would give this replica the same log end as those that have the record.
+    expect(recovered.get(ORDERS)?.logEndOffset).toBe(1);
+    await recovered.close();
+  });
+
   it('warns about a checkpoint of an unknown version, with its path', async () => {
     const warn = vi.fn();
     const { fs, open } = bench({ logger: { ...silentLogger, warn } });

@@ -7,15 +7,20 @@ import { type FileSystem, isOfFileSystem } from '../../platform/files/file-syste
 
 export const DISK_SESSION = '.disk-session';
 
-/** Returns whether everything is there that was ever written to the directory. To be called before it is written to. */
-export async function resumeSession(fs: FileSystem, directory: string): Promise<boolean> {
-  const path = `${directory}/${DISK_SESSION}`;
+/** Whether everything is there that was ever written to the directory. */
+export function isSameSession(fs: FileSystem, directory: string): boolean {
   const session = fs.session(directory);
-  const before = fs.startup.readFile(path)?.toString();
-  if (session !== undefined && before === session) return true;
+  return session !== undefined && fs.startup.readFile(`${directory}/${DISK_SESSION}`)?.toString() === session;
+}
+
+/**
+ * Call it only after all logs in the directory are recovered. Otherwise the start after an interrupted one would take the writes
+ * that a power failure has lost for bit rot, and keep the records behind them.
+ */
+export async function recordSession(fs: FileSystem, directory: string): Promise<void> {
+  if (isSameSession(fs, directory)) return;
   // If it is lost, the next start is only more careful. So it need not be flushed, and a full disk is no reason to stop.
-  await fs.writeFile(path, session ?? '').catch((error: unknown) => {
+  await fs.writeFile(`${directory}/${DISK_SESSION}`, fs.session(directory) ?? '').catch((error: unknown) => {
     if (!isOfFileSystem(error)) throw error;
   });
-  return false;
 }

@@ -3,7 +3,7 @@ import { type FileSystem, replacedBy } from '../../platform/files/file-system.ts
 import type { Logger } from '../../platform/logging/logger.ts';
 import { formatOffsets, type OffsetEntry, parseOffsets } from './checkpoint-file.ts';
 import { CLEAN_SHUTDOWN, formatCleanShutdown, parseCleanShutdown } from './clean-shutdown.ts';
-import { resumeSession } from './disk-session.ts';
+import { isSameSession } from './disk-session.ts';
 import { logDirectoryName, METADATA_TOPIC, parseDirectoryName, type TopicPartition } from './file-names.ts';
 
 const RECOVERY_POINTS = 'recovery-point-offset-checkpoint';
@@ -140,7 +140,7 @@ export class LogDirectory {
   async open(): Promise<{ logs: TopicPartition[]; leftovers: string[] }> {
     await this.#fs.makeDirectory(this.path);
     const entries = this.#fs.startup.list(this.path);
-    this.#keptWrites = await resumeSession(this.#fs, this.path);
+    this.#keptWrites = isSameSession(this.#fs, this.path);
     for (const checkpoint of CHECKPOINTS) this.#checkpoints.set(checkpoint, this.#readOffsets(checkpoint));
     const marker = this.#fs.startup.readFile(`${this.path}/${CLEAN_SHUTDOWN}`);
     if (marker !== null) {

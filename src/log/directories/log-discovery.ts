@@ -9,6 +9,7 @@ import type { Logger } from '../../platform/logging/logger.ts';
 import { inParallel } from '../in-parallel.ts';
 import type { Log } from '../log.ts';
 import { type HeldLog, type LogOpener, pathOf } from '../log-opener.ts';
+import { recordSession } from './disk-session.ts';
 import {
   formatPartitionMetadata,
   logDirectoryName,
@@ -48,7 +49,7 @@ export class LogDiscovery {
   }
 
   async run(): Promise<void> {
-    const { directories, logs } = this.#options;
+    const { directories, fs, logs } = this.#options;
     await directories.forEachOnline((home) => this.#loadHome(home));
     await directories.forEachOnline(async (home) => {
       for (const each of home.strays) await this.#loadStray(home, each);
@@ -58,6 +59,7 @@ export class LogDiscovery {
     await directories.forEachOnline(async (home) => {
       for (const each of home.futures) await this.#loadFuture(home, each);
     });
+    await directories.forEachOnline((home) => recordSession(fs, home.path));
   }
 
   async #loadHome(home: LogDirectory): Promise<void> {
