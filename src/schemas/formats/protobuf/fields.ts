@@ -36,7 +36,7 @@ export function valueTypeOf(field: protobuf.FieldBase): ValueType {
 
 export function wireTypeOf(type: ValueType): number {
   if (type instanceof protobuf.Enum) return WireType.VARINT;
-  return typeof type === 'string' ? Reflect.get(protobuf.types.basic, type) : WireType.LEN;
+  return (typeof type === 'string' ? Reflect.get(protobuf.types.basic, type) : undefined) ?? WireType.LEN;
 }
 
 /** Whether the number is declared, or the enum is open to others, as in proto3. */

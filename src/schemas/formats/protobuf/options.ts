@@ -5,6 +5,7 @@
 import protobuf from 'protobufjs';
 import type { Budget, Steps } from '../format.ts';
 import { type FieldDescriptor, type FileDescriptor, isMapEntry, optionOwners, scalarOf } from './descriptor.ts';
+import { INTEGERS, isInteger, WireType, wireTypeOf } from './fields.ts';
 import type { Declaration, Linker } from './link.ts';
 import { integerOf, type Option, type OptionValue } from './tokens.ts';
 
@@ -17,11 +18,7 @@ interface Member {
   readonly type: Declaration | undefined;
 }
 
-const [LEN, START_GROUP, END_GROUP] = [2, 3, 4];
-const INTEGERS = [
-  ...['int32', 'sint32', 'sfixed32', 'uint32', 'fixed32'],
-  ...['int64', 'sint64', 'sfixed64', 'uint64', 'fixed64'],
-] as const;
+const { LEN, START_GROUP, END_GROUP } = WireType;
 const BOOLEANS = new Map([
   ...['true', 'True', 't', '1'].map((each) => [each, true] as const),
   ...['false', 'False', 'f', '0'].map((each) => [each, false] as const),
@@ -178,10 +175,6 @@ export class OptionCodec {
   }
 }
 
-function wireTypeOf(scalar: string): number {
-  return Reflect.get(protobuf.types.basic, scalar) ?? LEN;
-}
-
 /** Undefined if the value is not of this type. */
 function writeScalar(writer: protobuf.Writer, scalar: string, value: OptionValue): protobuf.Writer | undefined {
   if (scalar === 'string' || scalar === 'bytes') return Buffer.isBuffer(value) ? writer.bytes(value) : undefined;
@@ -192,16 +185,14 @@ function writeScalar(writer: protobuf.Writer, scalar: string, value: OptionValue
     const number = Number(integer ?? value.replace(/inf(inity)?$/i, 'Infinity').replace(/f$/i, ''));
     return Number.isNaN(number) && !/^-?nan$/i.test(value) ? undefined : writer[scalar](number);
   }
-  const method = INTEGERS.find((each) => each === scalar);
-  if (method === undefined || integer === undefined) return undefined;
-  const bits = Number(method.slice(-2));
-  if (integer !== (/^[uf]/.test(method) ? BigInt.asUintN : BigInt.asIntN)(bits, integer)) return undefined;
-  return Reflect.apply(writer[method], writer, [bits === 32 ? Number(integer) : `${integer}`]);
+  if (!isInteger(scalar) || integer === undefined) return undefined;
+  const { bits, isSigned } = INTEGERS[scalar];
+  if (integer !== (isSigned ? BigInt.asIntN : BigInt.asUintN)(bits, integer)) return undefined;
+  return Reflect.apply(writer[scalar], writer, [bits === 32 ? Number(integer) : `${integer}`]);
 }
 
 function readScalar(reader: protobuf.Reader, scalar: string): OptionValue {
   if (scalar === 'bool') return `${reader.bool()}`;
   if (scalar === 'float' || scalar === 'double') return `${reader[scalar]()}`.replace('Infinity', 'inf').toLowerCase();
-  const method = INTEGERS.find((each) => each === scalar);
-  return method === undefined ? Buffer.from(reader.bytes()) : `${reader[method]()}`;
+  return isInteger(scalar) ? `${reader[scalar]()}` : Buffer.from(reader.bytes());
 }
