@@ -6,7 +6,7 @@ import { deleteGroupsRequest, deleteGroupsResponse } from '../../../protocol/sch
 import type { Cluster } from '../cluster.ts';
 import type { BrokerLink } from '../connection-pool.ts';
 import { throwIfFailed } from '../errors.ts';
-import { sumOf } from '../log-dirs.ts';
+import { totalOf } from '../log-dirs.ts';
 import { EARLIEST, existing, LATEST, listOffsets, partitionName, type TopicPartition } from '../offsets.ts';
 import { removeQueueSettings } from '../share/queue-settings.ts';
 import { isShareGroup, shareOffsets } from '../share/share-offsets.ts';
@@ -144,17 +144,29 @@ export async function consumerLags(
     ]),
   );
   const led = [...partitionsByTopic.values()].flat().filter(({ leaderId }) => leaderId >= 0);
-  // The starts are read first, so that they are not beyond the ends.
-  const starts = await offsetsAt(led, EARLIEST);
-  const ends = await offsetsAt(led, LATEST);
-  return groups.map((group) => {
-    const offsets = new Map(group.committed.map((each) => [partitionName(each), each.offset]));
-    const owners = new Map(
-      group.members.flatMap((member) => member.partitions.map((each) => [partitionName(each), member] as const)),
-    );
+  const positions = groups.map((group) => {
     const own = named(group);
     const all = [...own, ...topicsOf(own).flatMap((topic) => partitionsByTopic.get(topic) ?? [])];
-    return [...new Map(all.map((each) => [partitionName(each), each]))]
+    return {
+      members: group.members,
+      offsets: new Map(group.committed.map((each) => [partitionName(each), each.offset])),
+      partitions: new Map(all.map((each) => [partitionName(each), each])),
+    };
+  });
+  const uncommitted = new Set(
+    positions.flatMap(({ offsets, partitions }) => [...partitions.keys()].filter((name) => !offsets.has(name))),
+  );
+  // The starts are read first, so that they are not beyond the ends.
+  const starts = await offsetsAt(
+    led.filter((each) => uncommitted.has(partitionName(each))),
+    EARLIEST,
+  );
+  const ends = await offsetsAt(led, LATEST);
+  return positions.map(({ members, offsets, partitions }) => {
+    const owners = new Map(
+      members.flatMap((member) => member.partitions.map((each) => [partitionName(each), member] as const)),
+    );
+    return [...partitions]
       .map(([name, { topic, partition }]) => {
         const offset = offsets.get(name) ?? null;
         const from = offset ?? starts.get(name);
@@ -168,5 +180,5 @@ export async function consumerLags(
 
 /** Null if there are no partitions, or the lag of one is unknown. */
 export function totalLag(lags: readonly { readonly lag: number | null }[]): number | null {
-  return lags.length === 0 ? null : sumOf(lags.map(({ lag }) => lag ?? undefined));
+  return totalOf(lags.map(({ lag }) => lag));
 }

@@ -8,7 +8,7 @@ import type { Cluster, TopicPartition } from '../cluster.ts';
 import { ConfigResourceType, describeConfigs } from '../configs.ts';
 import { requestError } from '../errors.ts';
 import { findGroup } from '../groups/groups.ts';
-import { sumOf } from '../log-dirs.ts';
+import { totalOf } from '../log-dirs.ts';
 import { EARLIEST, groupByLeader, LATEST, listOffsetsOnce, partitionName } from '../offsets.ts';
 import { CONFIG_OF } from './queue-settings.ts';
 import { DESCRIBE_SHARE_OFFSETS, shareOffsets } from './share-offsets.ts';
@@ -66,7 +66,7 @@ export async function describeQueue(cluster: Cluster, groupId: string): Promise<
   const known = await deliveriesOf(cluster, groupId, offsets);
   const partitions = offsets.map(({ topic, partition, offset, lag }) => {
     const deliveries = known.get(partitionName({ topic, partition }));
-    const inFlight = deliveries === undefined ? null : (sum(deliveries.holders.map(({ count }) => count)) ?? 0);
+    const inFlight = deliveries === undefined ? null : (totalOf(deliveries.holders.map(({ count }) => count)) ?? 0);
     const waiting = lag === null ? null : Math.max(0, lag - (inFlight ?? 0));
     return { topic, partition, offset, waiting, inFlight, retrying: deliveries?.retrying ?? null };
   });
@@ -86,9 +86,9 @@ export async function describeQueue(cluster: Cluster, groupId: string): Promise<
   return {
     queue: groupId,
     state,
-    waiting: sum(partitions.map(({ waiting }) => waiting)),
-    inFlight: sum(partitions.map(({ inFlight }) => inFlight)),
-    retrying: sum(partitions.map(({ retrying }) => retrying)),
+    waiting: totalOf(partitions.map(({ waiting }) => waiting)),
+    inFlight: totalOf(partitions.map(({ inFlight }) => inFlight)),
+    retrying: totalOf(partitions.map(({ retrying }) => retrying)),
     ...settings,
     workers: members
       .toSorted((a, b) => a.clientId.localeCompare(b.clientId))
@@ -96,16 +96,11 @@ export async function describeQueue(cluster: Cluster, groupId: string): Promise<
         member,
         clientId,
         host,
-        inFlight: sum(holders.filter(({ memberId }) => memberId === member).map(({ count }) => count)) ?? 0,
+        inFlight: totalOf(holders.filter(({ memberId }) => memberId === member).map(({ count }) => count)) ?? 0,
       })),
     partitions,
     deliveredOften: often.sort((a, b) => b.deliveryCount - a.deliveryCount).slice(0, MOST_LISTED),
   };
-}
-
-/** Null if there are no numbers, or one is unknown. */
-function sum(numbers: readonly (number | null)[]): number | null {
-  return numbers.length === 0 ? null : sumOf(numbers.map((each) => each ?? undefined));
 }
 
 /** For parts of the state that are left out if a broker is down or a permission is missing. */
@@ -132,7 +127,7 @@ async function messagesIn(cluster: Cluster, topic: string): Promise<number | nul
   const starts = await listOffsetsOnce(cluster, places, EARLIEST);
   const ends = await listOffsetsOnce(cluster, places, LATEST);
   const [start, end] = [starts, ends].map(({ found }) =>
-    sum(places.map((each) => found.get(partitionName(each)) ?? null)),
+    totalOf(places.map((each) => found.get(partitionName(each)) ?? null)),
   );
   return typeof start === 'number' && typeof end === 'number' ? end - start : null;
 }
