@@ -82,7 +82,7 @@ async function newToken(source: TokenSource, ports: Ports): Promise<string> {
     form.set('client_assertion', assertion);
     if (clientId !== undefined) form.set('client_id', clientId);
   }
-  const tls = url.startsWith('https:') ? await identityProviderTls(source) : undefined;
+  const tls = await identityProviderTls(url, source);
   const answer = JSON.parse(await readUrl(url, { timeoutMs: TIMEOUT_MS, form, headers, tls }));
   const token = answer?.access_token ?? answer?.id_token;
   if (typeof token !== 'string') throw new Error(`the answer of ${url} has no access_token`);

@@ -20,9 +20,13 @@ export async function nodeTls(settings: Settings, listener: string): Promise<Cli
 
 /**
  * As in Kafka's `JaasOptionsUtils`, the `ssl.…` options of the JAAS entry configure HTTPS to an identity provider, and those of
- * the broker or client do not. The host name is always verified. Rejects with `ConfigError`.
+ * the broker or client do not. The host name is always verified. Undefined unless `url` is HTTPS. Rejects with `ConfigError`.
  */
-export async function identityProviderTls(jaasOptions: ReadonlyMap<string, string>): Promise<ClientTls> {
+export async function identityProviderTls(
+  url: string,
+  jaasOptions: ReadonlyMap<string, string>,
+): Promise<ClientTls | undefined> {
+  if (!url.startsWith('https:')) return undefined;
   const settings = new Settings(new Map([...jaasOptions].filter(([option]) => option.startsWith('ssl.'))));
   return clientTls({ ...sslConfig(settings, null), prefix: 'sasl.jaas.config: ', verifiesHostName: true });
 }

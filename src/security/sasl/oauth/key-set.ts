@@ -56,7 +56,7 @@ export class KeySet {
   async #read(): Promise<void> {
     try {
       const { keysUrl, jaasOptions } = this.#config;
-      const tls = keysUrl.startsWith('https:') ? await identityProviderTls(jaasOptions) : undefined;
+      const tls = await identityProviderTls(keysUrl, jaasOptions);
       this.#keys = createLocalJWKSet(JSON.parse(await readUrl(keysUrl, { timeoutMs: TIMEOUT_MS, tls })));
       this.#readMs = this.#clock.monotonic();
     } catch (err) {
