@@ -23,7 +23,7 @@ const simulations = {
   raft: 'quorums of 3 and 5 without the rest of a node',
   planted: 'clusters and queues with planted bugs, each of which must be found',
 };
-/** Above the seeds of the tests, and well below those that prepare the simulated disks (2^30). */
+/** Above the seeds of the tests, and well below the seeds that prepare the simulated disks (2^30). */
 const NEW_SEEDS = [1_000_000, 1_000_000_000];
 const { values, positionals } = parseArgs({
   options: {

@@ -10,7 +10,7 @@ import { cpuSeconds, residentMb } from './proc.mjs';
 const LATENCY_WARMUP_SECONDS = 2;
 const LATENCY_SECONDS = 5;
 /**
- * At 1,000 requests a second Apache Kafka's p50 fell from 6 ms to 1.1 in the first 36 s, and to 0.4 to
+ * At 1,000 requests per second Apache Kafka's p50 fell from 6 ms to 1.1 in the first 36 s, and to 0.4 to
  * 0.6 after: the JVM compiles by the number of calls. The client's does, too.
  */
 const LATENCY_BROKER_WARMUP_SECONDS = 45;

@@ -27,7 +27,7 @@ export interface TopicTiers {
   }[];
 }
 
-/** Undefined, without a request, if the topic is not tiered. `configs` must include those that have their default. */
+/** Undefined, without a request, if the topic is not tiered. `configs` must include the defaults. */
 export async function topicTiers(
   cluster: Cluster,
   { name, partitions }: TopicMetadata,

@@ -6,7 +6,7 @@ export const { queueMicrotask } = globalThis;
 
 const { nextTick } = process;
 
-/** Calls `callback` when no microtask is left, including those that other microtasks queue, and before any timer or I/O. */
+/** Calls `callback` once the microtask queue has drained, before any timer or I/O. */
 export function afterMicrotasks(callback: () => void): void {
   queueMicrotask(() => nextTick(callback));
 }

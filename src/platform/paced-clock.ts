@@ -17,7 +17,7 @@ interface PacedTimer {
 export class PacedClock implements Clock {
   readonly #inner: Clock;
   readonly #timers = new Set<PacedTimer>();
-  /** Pending as long as any timer is. Without timers, this clock does not lag. */
+  /** Runs only while timers are pending, so that an idle clock does not keep the process alive. An idle clock has no lag. */
   #tick: Timer | undefined;
   /** The inner clock's monotonic time at the last tick, and how far this clock was behind it. */
   #tickMs = 0;

@@ -109,7 +109,7 @@ export function modeOf(state: RegistryState, scope: string, isInherited: boolean
   throw new RegistryError('NO_SUBJECT_MODE', `Subject '${scope}' does not have subject-level mode configured`);
 }
 
-/** Changes the settings that the request has, removes those that are null, and keeps the others. The result is all of them. */
+/** Merges the request into the scope's settings; a null value removes a setting. The result has all settings of the scope. */
 export function updateConfig(state: RegistryState, scope: string, request: JsonObject): Decision<JsonObject> {
   // Requests name the level `compatibility`, but tools also send back what they have read.
   const { compatibility, ...others } = request;

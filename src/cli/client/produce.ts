@@ -107,7 +107,7 @@ function lacksSchema(where: string, part: string, flag: string): UsageError {
 type JsonLine = JsonRecord & { readonly [Key in 'keySchema' | 'valueSchema']?: { readonly id: number } };
 
 const usedSchema = { type: 'object', properties: { id: { type: 'integer' } }, required: ['id'] };
-/** Those that `samsa consume --json` prints. */
+/** The properties that `samsa consume --json` prints. */
 const PROPERTIES = ['key', 'value', 'headers', 'timestamp', 'topic', 'partition', 'offset', 'keySchema', 'valueSchema'];
 const ajv = new Ajv({ strict: false });
 const isMessage = ajv.compile<JsonLine>({

@@ -15,7 +15,7 @@ interface Claims {
 export interface SignedTokens extends Claims {
   /** A `file:`, `http:` or `https:` address of a JSON Web Key Set. */
   readonly keysUrl: string;
-  /** The options of the JAAS entry. Those that begin with `ssl.` configure HTTPS to `keysUrl`. */
+  /** The options of the JAAS entry. Its `ssl.*` options configure HTTPS to `keysUrl`. */
   readonly jaasOptions: ReadonlyMap<string, string>;
   readonly refreshMs: number;
   readonly retryBackoffMaxMs: number;
