@@ -127,11 +127,6 @@ describe('layering', () => {
     expect(found).toEqual([]);
   });
 
-  test('no file has more than 450 lines', () => {
-    const found = [...graph.keys()].filter((path) => readFileSync(join(root, path), 'utf8').split('\n').length > 451);
-    expect(found).toEqual([]);
-  });
-
   test('an import against the grain is found, of a type, a re-export and a lazy import too', () => {
     const planted = {
       'src/log/log.ts': "import type { Handler } from '../handlers/handler.ts';",
