@@ -1,0 +1,60 @@
+/**
+ * A client may hold this multiple of what stays free. A lone client gets 80 % of a pool, the next one 80 % of the rest, and so
+ * on. Clients that keep releasing and taking converge on equal shares.
+ */
+const SHARE_OF_FREE = 4;
+
+/** The key under which a client's use of a pool is counted: its principal, or its address if it is anonymous. */
+export function poolClient(principal: string | undefined, address: string): string {
+  return principal === undefined || principal === 'User:ANONYMOUS' ? address : principal;
+}
+
+/**
+ * Accounts for a capacity, in items or bytes, that clients share. No client can take all of it, and a lone client can still use
+ * most of it (Choudhury and Hahne, "Dynamic queue length thresholds for shared-memory packet switches", 1998).
+ *
+ * A client that holds nothing may take whatever is free, so that no request is too large for its share.
+ */
+export class FairPool {
+  /** May be changed. What clients hold already stays. */
+  capacity: number;
+  #used = 0;
+  /** Only clients that hold something have an entry. */
+  readonly #held = new Map<string, number>();
+
+  constructor(capacity: number) {
+    this.capacity = capacity;
+  }
+
+  get used(): number {
+    return this.#used;
+  }
+
+  heldBy(client: string): number {
+    return this.#held.get(client) ?? 0;
+  }
+
+  /** The largest amount that `client` may take now. */
+  available(client: string): number {
+    return Math.max(0, Math.floor(this.capacity - this.#used - this.heldBy(client) / SHARE_OF_FREE));
+  }
+
+  /** Takes `amount` if it is within the client's share. */
+  tryTake(client: string, amount = 1): boolean {
+    if (amount > this.available(client)) return false;
+    this.take(client, amount);
+    return true;
+  }
+
+  /** Takes `amount` even beyond the share and the capacity, for what cannot be refused. */
+  take(client: string, amount = 1): void {
+    const held = this.heldBy(client) + amount;
+    this.#used += amount;
+    if (held > 0) this.#held.set(client, held);
+    else this.#held.delete(client);
+  }
+
+  release(client: string, amount = 1): void {
+    this.take(client, -amount);
+  }
+}
