@@ -10,6 +10,7 @@ import {
   rmSync,
   statSync,
   truncateSync,
+  writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
 import { root } from '../../scripts/bootstrap.mjs';
@@ -24,6 +25,16 @@ const CONSOLE = /console and HTTP API on/;
 /** Only to compress does a broker load the library of lz4. */
 const RECOMPRESS = ['--set', 'compression.type=lz4'];
 const USER = 4321;
+/** Prints what becomes of `require` and `import` of the package `planted`, first in the main thread and then in a worker. */
+const LOADS_PLANTED = `
+  import { writeSync } from 'node:fs';
+  import { createRequire } from 'node:module';
+  import { isMainThread, Worker } from 'node:worker_threads';
+  for (const load of [async () => createRequire(import.meta.url)('planted'), () => import('planted')]) {
+    writeSync(1, await load().then(() => 'loaded ', ({ code }) => code + ' '));
+  }
+  if (isMainThread) new Worker(new URL(import.meta.url), { execArgv: [] });
+`;
 
 export async function singleFileScenarios(out, isFull) {
   const system = bareSystem(out);
@@ -93,6 +104,14 @@ export async function singleFileScenarios(out, isFull) {
     };
     rmSync(cache, { recursive: true });
     return `ready after ${await timed('first')} ms with unpacking, then ${await timed('second')} ms`;
+  });
+
+  await scenario('single file: loads no package from /tmp/node_modules, in any thread', async () => {
+    mkdirSync(join(system, 'tmp', 'node_modules', 'planted'), { recursive: true });
+    writeFileSync(join(system, 'tmp', 'node_modules', 'planted', 'index.js'), '');
+    const script = join('tmp', `samsa-${USER}`, readdirSync(cache)[0], 'loads-planted.mjs');
+    writeFileSync(join(system, script), LOADS_PLANTED);
+    assert.equal(await output(samsa(`/${script}`), bare), 'MODULE_NOT_FOUND '.repeat(4));
   });
 
   await scenario('single file: runs no code from a directory that others can write to', async () => {

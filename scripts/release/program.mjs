@@ -10,7 +10,9 @@ export const { version } = JSON.parse(readFileSync(join(root, 'package.json'), '
 
 /** Types, the entries for `require`, and files for browsers and for musl, which Node's binary does not run on. */
 const UNNEEDED = /\.(d\.[cm]?ts|map)$|\/README\.md$|\/\.[^/]*$|^dist\/(.*\/)?index\.cjs$|\/dist\/(web|esm)\/|[/-]musl/;
-const IMPORT = "module.exports = (path) => import(require('node:url').pathToFileURL(path));\n";
+const IMPORT = `require('./confine.cjs');
+module.exports = (path) => import(require('node:url').pathToFileURL(path));
+`;
 
 /** @returns the `directory` of Node's package for the target, its `binary` and its `version` */
 export async function nodeOf(target) {
@@ -34,6 +36,7 @@ export async function programOf(target) {
     ...['package.json', 'LICENSE'].map((path) => [path, readFileSync(join(root, path))]),
     ['LICENSE-node', readFileSync(join(withLicense.directory, 'LICENSE'))],
     ['import.cjs', Buffer.from(IMPORT)],
+    ['confine.cjs', readFileSync(join(import.meta.dirname, 'confine.cjs'))],
   ]);
   const hash = createHash('sha256');
   for (const [path, content] of files) hash.update(`${path}\0${content.length}\0`).update(content);

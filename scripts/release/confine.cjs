@@ -1,0 +1,31 @@
+/**
+ * Confines module resolution to the directory into which the single file has unpacked this script. Node looks for a missing
+ * package in the `node_modules` of every parent directory, and any user can create `/tmp/node_modules`. The loaders of native
+ * libraries probe for packages that are not installed.
+ *
+ * Modules from elsewhere, such as a monitoring agent in NODE_OPTIONS, resolve as usual.
+ */
+const { registerHooks, syncBuiltinESMExports } = require('node:module');
+const { sep } = require('node:path');
+const { pathToFileURL } = require('node:url');
+const threads = require('node:worker_threads');
+
+const directory = pathToFileURL(__dirname + sep).href;
+
+registerHooks({
+  resolve(specifier, context, nextResolve) {
+    const resolved = nextResolve(specifier, context);
+    const isOutside = resolved.url.startsWith('file:') && !resolved.url.startsWith(directory);
+    if (!isOutside || !context.parentURL?.startsWith(directory)) return resolved;
+    const message = `Cannot find module '${specifier}' in ${__dirname}; refusing to load ${resolved.url}`;
+    throw Object.assign(new Error(message), { code: 'MODULE_NOT_FOUND' });
+  },
+});
+
+// Hooks apply to one thread, so each worker thread preloads this script.
+threads.Worker = class Worker extends threads.Worker {
+  constructor(file, options = {}) {
+    super(file, { ...options, execArgv: ['--require', __filename, ...(options.execArgv ?? [])] });
+  }
+};
+syncBuiltinESMExports();
