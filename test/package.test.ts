@@ -68,4 +68,6 @@ test('each package in the build has a permissive license, and its notice is ther
     expect(notices).toContain(`${name} ${version}\n`);
   }
   expect(notices).toContain(read('node_modules/pino/LICENSE').trim());
+  // The full text of each of these licenses has a warranty disclaimer.
+  expect(notices.split(/^-{80}$/m).filter((notice) => !/warrant/i.test(notice))).toEqual([]);
 });

@@ -16,11 +16,41 @@ export function licensesOf(packages) {
   const texts = packages.map((path) => {
     const directory = join(root, path);
     const { name, version, license, author } = JSON.parse(readFileSync(join(directory, 'package.json'), 'utf8'));
-    const files = readdirSync(directory).filter((each) => /^(licen[cs]e|notice|copying)/i.test(each));
-    const text = files.map((file) => readFileSync(join(directory, file), 'utf8').trim()).join('\n\n');
-    return `${name} ${version}\n\n${text || [license, author?.name ?? author].filter(Boolean).join(', ')}\n`;
+    const text = licenseTextIn(directory) || (license === 'MIT' && author && mitLicense(author.name ?? author));
+    if (!text) throw new Error(`${name} has no license text, so it cannot be bundled`);
+    return `${name} ${version}\n\n${text}\n`;
   });
   return [...new Set(texts)].join(`\n${'-'.repeat(80)}\n\n`);
+}
+
+/** From the license files, or else from the README's license section if that has the full text. Empty if there is none. */
+function licenseTextIn(directory) {
+  const read = (pattern) =>
+    readdirSync(directory)
+      .filter((file) => pattern.test(file))
+      .map((file) => readFileSync(join(directory, file), 'utf8').trim())
+      .join('\n\n');
+  const inReadme = /^#+ Licen[cs]e\s+(Copyright.*)/ims;
+  return read(/^(licen[cs]e|notice|copying)/i) || (inReadme.exec(read(/^readme/i))?.[1] ?? '');
+}
+
+/** For packages that only declare the MIT license in `package.json`. The text is SPDX's. */
+function mitLicense(author) {
+  return `MIT License
+
+Copyright (c) ${author}
+
+Permission is hereby granted, free of charge, to any person obtaining a copy of this software and associated documentation files (the
+"Software"), to deal in the Software without restriction, including without limitation the rights to use, copy, modify, merge, publish,
+distribute, sublicense, and/or sell copies of the Software, and to permit persons to whom the Software is furnished to do so, subject to
+the following conditions:
+
+The above copyright notice and this permission notice shall be included in all copies or substantial portions of the Software.
+
+THE SOFTWARE IS PROVIDED "AS IS", WITHOUT WARRANTY OF ANY KIND, EXPRESS OR IMPLIED, INCLUDING BUT NOT LIMITED TO THE WARRANTIES OF
+MERCHANTABILITY, FITNESS FOR A PARTICULAR PURPOSE AND NONINFRINGEMENT. IN NO EVENT SHALL THE AUTHORS OR COPYRIGHT HOLDERS BE LIABLE FOR
+ANY CLAIM, DAMAGES OR OTHER LIABILITY, WHETHER IN AN ACTION OF CONTRACT, TORT OR OTHERWISE, ARISING FROM, OUT OF OR IN CONNECTION WITH
+THE SOFTWARE OR THE USE OR OTHER DEALINGS IN THE SOFTWARE.`;
 }
 
 export function writeNotices(packages) {
