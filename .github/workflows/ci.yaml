@@ -23,11 +23,4 @@ jobs:
       # Some suites install Debian's packages, and run containers.
       - run: sudo --preserve-env env "PATH=$PATH" .ci/run
   audit:
-    runs-on: ubuntu-24.04
-    steps:
-      - uses: actions/checkout@v5
-      - uses: actions/setup-node@v5
-        with: { node-version: 20 }
-      - run: npm audit --omit=dev
-      # The libraries inside the package are devDependencies, which the step above leaves out.
-      - run: npm audit --audit-level=moderate
+    uses: ./.github/workflows/audit.yaml

@@ -39,11 +39,16 @@ jobs:
     runs-on: ubuntu-24.04
     permissions:
       contents: write
+      id-token: write
+      attestations: write
     steps:
       - uses: actions/checkout@v5
       - uses: actions/download-artifact@v5
         with: { path: release, merge-multiple: true }
       - run: cd release && sha256sum samsa-* > SHA256SUMS
+      # Signed provenance: which commit and workflow built each file. Users check it with `gh attestation verify`.
+      - uses: actions/attest-build-provenance@v3
+        with: { subject-checksums: release/SHA256SUMS }
       - run: awk '/^## /{ sections++; next } sections == 1' CHANGELOG.md > notes.md
       - run: gh release create "$GITHUB_REF_NAME" --draft --notes-file notes.md release/*
         env: { GH_TOKEN: '${{ github.token }}' }

@@ -1,0 +1,28 @@
+# Users cannot audit the libraries that are bundled into the package, so this workflow does it daily, for main and for the latest release.
+name: Audit
+on:
+  schedule:
+    - cron: '43 4 * * *'
+  workflow_dispatch:
+  workflow_call:
+permissions:
+  contents: read
+jobs:
+  audit:
+    runs-on: ubuntu-24.04
+    steps:
+      - uses: actions/checkout@v5
+        with: { fetch-depth: 0 }
+      - uses: actions/setup-node@v5
+        with: { node-version: 20 }
+      - run: npm audit --omit=dev
+      # The bundled libraries are devDependencies, which the step above omits.
+      - run: npm audit --audit-level=moderate
+      - name: Audit the latest release
+        if: ${{ !cancelled() && github.event_name == 'schedule' }}
+        run: |
+          tag=$(git tag --list 'v*' --sort=-version:refname | head -n 1)
+          if [ -n "$tag" ]; then
+            git checkout --quiet "$tag"
+            npm audit --audit-level=moderate
+          fi
