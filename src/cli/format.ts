@@ -5,7 +5,12 @@
 import { sameClusterId } from '../../protocol/cluster-id.ts';
 import { clusterIdOf, otherControllers } from '../broker/first-start.ts';
 import { ConfigError } from '../config/config-error.ts';
-import { loadStorageConfig, type StorageConfig } from '../config/load-broker-config.ts';
+import {
+  type ConfigSources,
+  loadBrokerConfig,
+  loadStorageConfig,
+  type StorageConfig,
+} from '../config/load-broker-config.ts';
 import { DirectoryInUseError, LOCK_FILE, lockDirectories } from '../log/directories/directory-lock.ts';
 import { refuseForeignContent } from '../metadata/directories/foreign-content.ts';
 import { formatDirectories, type InitialQuorum } from '../metadata/directories/format.ts';
@@ -24,6 +29,14 @@ import { silentLogger } from '../platform/logging/logger.ts';
 import { nodeNetwork } from '../platform/network/node-network.ts';
 import { systemRandom } from '../platform/random.ts';
 import { ExitCode } from './exit-code.ts';
+import {
+  type Bootstrap,
+  checkNodeDirectories,
+  checkNoForeignContent,
+  formatNodes,
+  storedNodes,
+} from './nodes/node-directories.ts';
+import { planNodes } from './nodes/node-settings.ts';
 import { parseScramArgument } from './scram-argument.ts';
 
 export interface StorageOptions {
@@ -37,6 +50,8 @@ export interface StorageOptions {
 
 export interface FormatArguments {
   readonly clusterId?: string;
+  /** Formats this many nodes, for `samsa start --brokers`. */
+  readonly brokers?: number;
   readonly standalone?: boolean;
   /** Commander's name for --no-initial-controllers is `initialControllers: false`. */
   readonly initialControllers?: string | boolean;
@@ -49,38 +64,69 @@ export interface FormatArguments {
 /** Resolves with the exit code. */
 export function format(options: StorageOptions, given: FormatArguments): Promise<number> {
   return sayingWhy(options, async () => {
-    const config = configOf(options);
-    const { releaseVersion: release } = given;
-    const metadataVersion = release === undefined ? NEW_CLUSTER_VERSION : metadataVersionLevel(release);
-    if (metadataVersion === undefined) {
-      throw new ConfigError(`--release-version ${release} is unknown. Known are ${supportedReleases}.`);
-    }
-    const clusterId = given.clusterId ?? config.clusterId ?? undefined;
-    const quorum = await initialQuorum(config, given);
-    if (clusterId === undefined && (quorum.kind === 'join' || quorum.kind === 'controllers')) {
-      throw new ConfigError('--cluster-id is missing. All nodes of a cluster need the same one.');
-    }
-    const lines = await heldAlone(config, () =>
-      formatDirectories({
-        nodeId: config.nodeId,
-        logDirs: config.logDirs,
-        metadataLogDir: config.metadataLogDir,
-        ...(clusterId === undefined ? {} : { clusterId }),
-        ...(config.quorumVoters.length > 1 ? { newClusterId: clusterIdOf(config.quorumVoters) } : {}),
-        controllerEndpoint: controllerEndpoint(config),
-        quorum,
-        metadataVersion,
-        features: features(given.feature),
-        scram: given.addScram.map(parseScramArgument),
-        ignoreFormatted: given.ignoreFormatted ?? false,
-        fs: new NodeFileSystem(),
-        clock: new SystemClock(),
-        random: systemRandom,
-      }),
-    );
+    const { brokers } = given;
+    const lines = await (brokers === undefined ? formatNode(options, given) : formatCluster(options, given, brokers));
     for (const line of lines) options.stdout.write(`${line}\n`);
     return ExitCode.OK;
   });
+}
+
+async function formatNode(options: StorageOptions, given: FormatArguments): Promise<string[]> {
+  const config = configOf(options);
+  const bootstrap = bootstrapOf(config, given);
+  const quorum = await initialQuorum(config, given);
+  if (bootstrap.clusterId === undefined && (quorum.kind === 'join' || quorum.kind === 'controllers')) {
+    throw new ConfigError('--cluster-id is missing. All nodes of a cluster need the same one.');
+  }
+  return heldAlone(config, () =>
+    formatDirectories({
+      ...bootstrap,
+      ...systemPorts(),
+      nodeId: config.nodeId,
+      logDirs: config.logDirs,
+      metadataLogDir: config.metadataLogDir,
+      ...(config.quorumVoters.length > 1 ? { newClusterId: clusterIdOf(config.quorumVoters) } : {}),
+      controllerEndpoint: controllerEndpoint(config),
+      quorum,
+      ignoreFormatted: given.ignoreFormatted ?? false,
+    }),
+  );
+}
+
+/** Formats the nodes of `samsa start --brokers N`. */
+function formatCluster(options: StorageOptions, given: FormatArguments, brokers: number): Promise<string[]> {
+  const { config } = loadBrokerConfig(sourcesOf(options));
+  const ports = systemPorts();
+  const nodes = planNodes(config, brokers);
+  checkNoForeignContent(ports.fs, config);
+  checkNodeDirectories(ports.fs, config, nodes);
+  if (storedNodes(ports.fs, config).length === 0) {
+    return formatNodes(config, nodes, ports, undefined, bootstrapOf(config, given));
+  }
+  // `samsa start` formats nodes that are added later.
+  if (given.ignoreFormatted) return Promise.resolve(['The cluster is already formatted.']);
+  throw new DirectoryError(
+    `Log directory ${config.logDirs[0]} is already formatted. Add users to an existing cluster with samsa user add.`,
+  );
+}
+
+function bootstrapOf(config: StorageConfig, given: FormatArguments): Bootstrap {
+  const { releaseVersion: release } = given;
+  const metadataVersion = release === undefined ? NEW_CLUSTER_VERSION : metadataVersionLevel(release);
+  if (metadataVersion === undefined) {
+    throw new ConfigError(`--release-version ${release} is unknown. Known are ${supportedReleases}.`);
+  }
+  const clusterId = given.clusterId ?? config.clusterId ?? undefined;
+  return {
+    ...(clusterId === undefined ? {} : { clusterId }),
+    metadataVersion,
+    features: features(given.feature),
+    scram: given.addScram.map(parseScramArgument),
+  };
+}
+
+function systemPorts() {
+  return { fs: new NodeFileSystem(), clock: new SystemClock(), random: systemRandom };
 }
 
 /**
@@ -179,8 +225,12 @@ async function sayingWhy({ stderr }: StorageOptions, run: () => Promise<number>)
   }
 }
 
-function configOf({ file, set, defaults = [], env }: StorageOptions): StorageConfig {
-  return loadStorageConfig({ files: file === undefined ? [] : [file], set, defaults, env });
+function configOf(options: StorageOptions): StorageConfig {
+  return loadStorageConfig(sourcesOf(options));
+}
+
+function sourcesOf({ file, set, defaults = [], env }: StorageOptions): ConfigSources {
+  return { files: file === undefined ? [] : [file], set, defaults, env };
 }
 
 /** The address at which other controllers reach this one. A node without a listener for them has a placeholder. */

@@ -107,6 +107,11 @@ program
   .option('-s, --standalone', 'this node is the only first voter (default)')
   .option('-I, --initial-controllers <list>', 'the first voters: id@host:port:directory-id, separated by commas')
   .option('-N, --no-initial-controllers', 'the node will join an existing quorum')
+  .addOption(
+    new Option('--brokers <n>', 'format all nodes of a cluster for samsa start --brokers')
+      .argParser(brokerCount)
+      .conflicts(['standalone', 'initialControllers']),
+  )
   .option('-r, --release-version <version>', 'the Kafka release whose feature levels the cluster gets')
   .option('-f, --feature <name=level>', 'the level of one feature', collect, [])
   .option('-S, --add-scram <credential>', "a user: 'SCRAM-SHA-256=[name=alice,password=alice-secret]'", collect, [])

@@ -2,8 +2,9 @@
 import { join } from 'node:path';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import { controllerCount } from '../../config/cluster-size.ts';
+import { ConfigError } from '../../config/config-error.ts';
 import { refuseForeignContent } from '../../metadata/directories/foreign-content.ts';
-import { formatDirectories } from '../../metadata/directories/format.ts';
+import { type FormatOptions, formatDirectories } from '../../metadata/directories/format.ts';
 import { DirectoryError, readMetaProperties } from '../../metadata/directories/meta-properties.ts';
 import { voterAt } from '../../metadata/directories/write-metadata.ts';
 import { NEW_CLUSTER_VERSION } from '../../metadata/releases.ts';
@@ -27,7 +28,8 @@ export function checkNoSingleBroker(fs: FileSystem, { logDirs }: BrokerConfig): 
     if (readMetaProperties(fs, directory) !== undefined) {
       throw new DirectoryError(
         `${directory} has the data of a single broker. To make it the first node of a cluster, rename it to ` +
-          `${join(directory, directoryOf(1))}. Or choose another directory for the cluster with --set log.dirs=…`,
+          `${join(directory, directoryOf(1))}. Or choose another directory for the cluster with --set log.dirs=…; ` +
+          'to give it SCRAM users, format it with samsa format --brokers N --add-scram',
       );
     }
   }
@@ -104,22 +106,41 @@ interface FormatPorts {
   readonly random: Random;
 }
 
+/** The initial metadata of a new cluster. */
+export type Bootstrap = Pick<FormatOptions, 'clusterId' | 'metadataVersion' | 'features' | 'scram'>;
+
+const DEFAULT_BOOTSTRAP: Bootstrap = { metadataVersion: NEW_CLUSTER_VERSION, features: new Map(), scram: [] };
+
+/** Without SCRAM users, the brokers of a new cluster could not connect to each other through such a listener. */
+function refuseScramWithoutUsers({ listeners, interBrokerListenerName }: BrokerConfig, brokers: number): void {
+  const { sasl } = listeners.find(({ name }) => name === interBrokerListenerName) ?? {};
+  if (!sasl?.mechanisms.every(({ name }) => name.startsWith('SCRAM-'))) return;
+  throw new ConfigError(
+    `The listener ${interBrokerListenerName} accepts only SCRAM, and a new cluster has no users. First create the ` +
+      `brokers' user, with the same configuration: samsa format --brokers ${brokers} --add-scram ` +
+      `'${sasl.mechanisms[0]!.name}=[name=NAME,password=PASSWORD]'`,
+  );
+}
+
 /**
  * Formats the directories of new nodes. In a new cluster all controllers are voters from the start, so that they need not
- * wait for each other. Nodes that are added later join its quorum.
+ * wait for each other. Nodes that are added later join its quorum. Returns a message for each directory.
  */
 export async function formatNodes(
   config: BrokerConfig,
   nodes: readonly NodePlan[],
   ports: FormatPorts,
   machine?: Machine,
-): Promise<void> {
+  bootstrap = DEFAULT_BOOTSTRAP,
+): Promise<string[]> {
   const known = nodes.flatMap(({ metadataLogDir }) => readMetaProperties(ports.fs, metadataLogDir) ?? []);
-  if (known.length === nodes.length) return;
+  if (known.length === nodes.length) return ['All of the log directories are already formatted.'];
   for (const { logDirs, metadataLogDir } of nodes) refuseForeignContent(ports.fs, [...logDirs, metadataLogDir]);
   const isFounding = known.length === 0 && (machine?.controllers ?? []).length === 0;
+  if (isFounding && bootstrap.scram.length === 0) refuseScramWithoutUsers(config, nodes.length);
   const clusterId =
     (known[0] ?? storedNodes(ports.fs, config)[0] ?? machine)?.clusterId ??
+    bootstrap.clusterId ??
     config.clusterId ??
     randomUuid(ports.random);
   const voters = nodes
@@ -128,21 +149,20 @@ export async function formatNodes(
       voterAt({ id: nodeId, directoryId: randomUuid(ports.random) }, controllerEndpoint),
     );
   // Together, because each node waits for several flushes of the disk.
-  await Promise.all(
+  const lines = await Promise.all(
     nodes.map(({ nodeId, isController, controllerEndpoint, logDirs, metadataLogDir }) =>
       formatDirectories({
         ...ports,
+        ...bootstrap,
         nodeId,
         logDirs,
         metadataLogDir,
         clusterId,
         controllerEndpoint,
         quorum: isFounding && isController ? { kind: 'controllers', voters } : { kind: 'join' },
-        metadataVersion: NEW_CLUSTER_VERSION,
-        features: new Map(),
-        scram: [],
         ignoreFormatted: true,
       }),
     ),
   );
+  return lines.flat();
 }
