@@ -103,6 +103,7 @@ export async function build() {
     }),
     esbuild.build({ ...chunks, entryPoints: { 'cli/main': 'src/cli/main.ts' }, plugins: [neededAtOnce, startApart] }),
     esbuild.build({ ...settings, entryPoints: { 'samsa-worker': 'src/worker.ts' } }),
+    esbuild.build({ ...chunks, entryPoints: { 'samsa-sandbox': 'src/sandbox-worker.ts' } }),
     esbuild.build({ ...commonJs, entryPoints: entries }),
   ]);
   const built = builds.flatMap(({ outputFiles }) => outputFiles);

@@ -43,6 +43,7 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   schemas: [...ground, 'config', 'client'],
   http: [...broker, 'schemas'],
   worker: [...storage, 'http'],
+  'sandbox-worker': [...storage, 'schemas', 'http'],
   queue: [...ground, 'net', 'client'],
   cli: [...broker, 'schemas', 'http', 'embedded', 'index'],
   embedded: [...broker, 'http', 'queue'],

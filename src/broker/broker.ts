@@ -18,6 +18,7 @@ import type { LoggerLevels } from '../platform/logging/logger-levels.ts';
 import type { Scheduler } from '../platform/scheduler.ts';
 import type { Tracing } from '../platform/tracing.ts';
 import type { Executor } from '../platform/workers/executor.ts';
+import type { Sandbox } from '../platform/workers/sandbox.ts';
 import { FetchMemory } from '../replication/fetch-memory.ts';
 import { FetchSessionCache } from '../replication/fetch-session.ts';
 import { ParkedRequests } from '../replication/parked-requests.ts';
@@ -94,6 +95,7 @@ export class Broker {
   readonly replicas: ReplicaManager;
   readonly scheduler: Scheduler;
   readonly executor: Executor;
+  readonly sandbox: Sandbox;
   readonly #parts: Internals;
 
   private constructor(
@@ -110,6 +112,7 @@ export class Broker {
       | 'replicas'
       | 'scheduler'
       | 'executor'
+      | 'sandbox'
     >,
     parts: Internals,
   ) {
@@ -124,6 +127,7 @@ export class Broker {
     this.replicas = about.replicas;
     this.scheduler = about.scheduler;
     this.executor = about.executor;
+    this.sandbox = about.sandbox;
     this.#parts = parts;
   }
 
@@ -320,6 +324,7 @@ export class Broker {
           replicas,
           scheduler: node.scheduler,
           executor,
+          sandbox: ports.sandbox,
           authorizer: parts.authorizer,
           audit: parts.audit,
           quotas: node.quotas,

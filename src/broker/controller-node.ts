@@ -8,6 +8,7 @@ import type { BoundListener } from '../net/connection.ts';
 import type { Logger } from '../platform/logging/logger.ts';
 import type { Scheduler } from '../platform/scheduler.ts';
 import type { Executor } from '../platform/workers/executor.ts';
+import type { Sandbox } from '../platform/workers/sandbox.ts';
 import type { Authorizer } from '../security/authorizer.ts';
 import type { MetadataCredentialsOptions } from '../security/sasl/scram-credentials.ts';
 import { type ConfigFollower, ConfigFollowers } from './config/config-followers.ts';
@@ -58,6 +59,10 @@ export class ControllerNode {
 
   get executor(): Executor {
     return this.#node.ports.executor;
+  }
+
+  get sandbox(): Sandbox {
+    return this.#node.ports.sandbox;
   }
 
   get scheduler(): Scheduler {

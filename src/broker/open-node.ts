@@ -25,7 +25,9 @@ import type { Network } from '../platform/network/network.ts';
 import { nodeNetwork } from '../platform/network/node-network.ts';
 import { type Random, systemRandom } from '../platform/random.ts';
 import { Scheduler } from '../platform/scheduler.ts';
-import type { Executor } from '../platform/workers/executor.ts';
+import { DefaultSandbox } from '../platform/workers/default-sandbox.ts';
+import { type Executor, InlineExecutor } from '../platform/workers/executor.ts';
+import { InlineSandbox, type Sandbox } from '../platform/workers/sandbox.ts';
 import { Authorizer } from '../security/authorizer.ts';
 import { Quotas } from '../security/quotas/quotas.ts';
 import type { MetadataCredentialsOptions } from '../security/sasl/scram-credentials.ts';
@@ -59,6 +61,8 @@ export interface NodeOptions {
   readonly network?: Network;
   /** Default: worker threads. The node closes it. */
   readonly executor?: Executor;
+  /** Runs clients' patterns and schemas. Default: worker threads, or the event loop with an `InlineExecutor`. */
+  readonly sandbox?: Sandbox;
   readonly buffers?: BufferPool;
   /** The node can no longer work, because its metadata log cannot be written. Stop it. */
   readonly onFatal?: (failure: Error) => void;
@@ -105,6 +109,7 @@ export async function openNode(
     random = systemRandom,
     network = nodeNetwork,
     executor = new DefaultExecutor(clockBelow, logger),
+    sandbox = executor instanceof InlineExecutor ? new InlineSandbox() : new DefaultSandbox(logger),
     buffers = new BufferPool(),
     onFatal,
     signal = new AbortController().signal,
@@ -113,6 +118,7 @@ export async function openNode(
   running: RunningParts,
 ): Promise<OpenNode> {
   running.add('executor', () => executor.close());
+  running.add('sandbox', () => sandbox.close());
   const clock = new TimerHeap(clockBelow);
   const startedMs = clock.monotonic();
   const loggers = new LoggerLevels(logger, rootLogLevel(config));
@@ -139,6 +145,7 @@ export async function openNode(
     network,
     nodeConnections,
     executor,
+    sandbox,
     buffers,
     rooms,
     onFatal(failure) {

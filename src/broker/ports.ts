@@ -8,6 +8,7 @@ import type { Network } from '../platform/network/network.ts';
 import type { Random } from '../platform/random.ts';
 import type { Scheduler } from '../platform/scheduler.ts';
 import type { Executor } from '../platform/workers/executor.ts';
+import type { Sandbox } from '../platform/workers/sandbox.ts';
 import type { ConfigView } from './config/config-view.ts';
 import type { NodeConnections } from './nodes/node-connections.ts';
 
@@ -28,6 +29,7 @@ export interface BrokerPorts {
   /** Connections to other nodes. */
   readonly nodeConnections: NodeConnections;
   readonly executor: Executor;
+  readonly sandbox: Sandbox;
   readonly buffers: BufferPool;
   /** The broker can no longer work. Logs the reason. */
   readonly onFatal: (failure: Error) => void;

@@ -11,6 +11,7 @@ import { AdjustableClock } from '../platform/adjustable-clock.ts';
 import { MemoryFileSystem } from '../platform/files/memory-file-system.ts';
 import type { Logger } from '../platform/logging/logger.ts';
 import { openTelemetry } from '../platform/open-telemetry.ts';
+import { DefaultSandbox } from '../platform/workers/default-sandbox.ts';
 import { InlineExecutor } from '../platform/workers/executor.ts';
 
 /** The same defaults as in `startBroker`. */
@@ -35,6 +36,7 @@ export async function runForTests(config: BrokerConfig, logger: Logger, onFatal:
     clock,
     fs,
     executor: new InlineExecutor({ clock }),
+    sandbox: new DefaultSandbox(logger),
     intercept: (intercepted) => {
       const held = faults.intercept(intercepted);
       const goOn = (): Promise<void> | undefined => earlierTopics.intercept(intercepted);

@@ -6,6 +6,7 @@ import type { Clock } from '../platform/clock.ts';
 import type { Logger } from '../platform/logging/logger.ts';
 import type { Scheduler } from '../platform/scheduler.ts';
 import type { Executor } from '../platform/workers/executor.ts';
+import type { Sandbox } from '../platform/workers/sandbox.ts';
 import type { SchemaRegistry } from '../schemas/registry.ts';
 import type { Login } from '../security/sasl/mechanism.ts';
 import type { Idempotence } from './idempotence.ts';
@@ -21,6 +22,7 @@ export interface HttpContext {
   readonly clock: Clock;
   readonly scheduler: Scheduler;
   readonly executor: Executor;
+  readonly sandbox: Sandbox;
   readonly logger: Logger;
   readonly origins: Origins;
   readonly systemTopics: SystemTopics;

@@ -123,6 +123,7 @@ function withClients(broker: Broker, onClient: (client: LocalClient) => void = (
     advertisedListeners: broker.advertisedListeners,
     scheduler: broker.scheduler,
     executor: broker.executor,
+    sandbox: broker.sandbox,
     clusterId: broker.clusterId,
     localClient(options: Parameters<Broker['localClient']>[0]) {
       const client = broker.localClient(options);

@@ -35,7 +35,16 @@ import { Origins } from './origins.ts';
 /** The parts of a node that HTTP uses. Some only brokers have. */
 type HttpNode = Pick<
   Broker,
-  'metrics' | 'problems' | 'authorizer' | 'audit' | 'settings' | 'onConfigs' | 'credentials' | 'scheduler' | 'executor'
+  | 'metrics'
+  | 'problems'
+  | 'authorizer'
+  | 'audit'
+  | 'settings'
+  | 'onConfigs'
+  | 'credentials'
+  | 'scheduler'
+  | 'executor'
+  | 'sandbox'
 > &
   Partial<BrokerParts>;
 type BrokerParts = Pick<
@@ -138,6 +147,7 @@ export class HttpServer {
       clock,
       scheduler: broker.scheduler,
       executor: broker.executor,
+      sandbox: broker.sandbox,
       logger,
       origins: new Origins(config),
       systemTopics: new SystemTopics(config.schemaRegistryTopic),

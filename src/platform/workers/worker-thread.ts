@@ -6,7 +6,7 @@ import type { ErrorCodec, JobMessage, OutcomeMessage } from './worker-messages.t
 export interface WorkerThreadOptions {
   /** Path of the worker's entry. */
   readonly file: string;
-  readonly errors: ErrorCodec;
+  readonly errors: Pick<ErrorCodec, 'decode'>;
   /** A job that exceeds this ends its thread, not the process. Buffers and typed arrays do not count. */
   readonly maxHeapMb: number;
   /** The thread has ended for any reason, and its job has failed. */
@@ -15,7 +15,7 @@ export interface WorkerThreadOptions {
 
 export class WorkerThread {
   readonly #worker: Worker;
-  readonly #errors: ErrorCodec;
+  readonly #errors: Pick<ErrorCodec, 'decode'>;
   #job:
     | { readonly name: string; readonly resolve: (output: never) => void; readonly reject: (error: Error) => void }
     | undefined;
@@ -44,7 +44,7 @@ export class WorkerThread {
   }
 
   /** Rejects with the job's error or WORKER_DIED. */
-  run<Input, Output>(job: Job<Input, Output>, input: Input): Promise<Output> {
+  run<Input, Output>(job: Partial<Job<Input, Output>> & { name: string }, input: Input): Promise<Output> {
     if (this.#job !== undefined) throw new Error(`the worker is busy with ${this.#job.name}`);
     return new Promise((resolve, reject) => {
       this.#job = { name: job.name, resolve, reject };

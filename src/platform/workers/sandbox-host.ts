@@ -1,0 +1,56 @@
+/** Runs inside a sandbox thread and executes its tasks one after another. */
+import { parentPort } from 'node:worker_threads';
+import type { ErrorClass, Task } from './sandbox.ts';
+import { TaskCache } from './task-cache.ts';
+import type { JobMessage, OutcomeMessage } from './worker-messages.ts';
+
+/** The message that loads a task's module, so that loading does not count towards the timeout. Its input is the task's name. */
+export const LOAD = 'load';
+
+type AnyTask = Task<unknown, unknown>;
+
+/** An error as a structured clone, which would lose its class and properties. */
+export interface TaskFailure {
+  /** An index into `errorClasses`. */
+  readonly classIndex: number;
+  readonly message: string;
+  readonly stack: string | undefined;
+  readonly properties: object;
+}
+
+export function errorClasses(task: Pick<AnyTask, 'errors'> | undefined): readonly ErrorClass[] {
+  return [...(task?.errors ?? []), SyntaxError, RangeError, TypeError, Error];
+}
+
+/** Call it once, in the thread's entry. Each module is loaded for its first task. */
+export function serveTasks(modules: Readonly<Record<string, () => Promise<object>>>): void {
+  if (parentPort === null) throw new Error('serveTasks() must run in a worker thread');
+  const port = parentPort;
+  const tasks = new Map<string, AnyTask>();
+  const cache = new TaskCache();
+
+  async function load(name: string): Promise<void> {
+    const exported = await modules[name.slice(0, name.indexOf('/'))]?.();
+    const task = Object.values(exported ?? {}).find((each) => each?.name === name);
+    if (task === undefined) throw new Error(`unknown task ${name}: export it from a module of the sandbox's entry`);
+    tasks.set(name, task);
+  }
+
+  port.on('message', async ({ job, input }: JobMessage) => {
+    const task = tasks.get(job);
+    try {
+      const output = task === undefined ? await load(String(input)) : task.run(input, cache);
+      port.postMessage({ output } satisfies OutcomeMessage);
+    } catch (thrown) {
+      port.postMessage({ error: failureOf(thrown, task) } satisfies OutcomeMessage);
+    }
+  });
+}
+
+function failureOf(thrown: unknown, task: AnyTask | undefined): TaskFailure {
+  const error = thrown instanceof Error ? thrown : new Error(String(thrown));
+  const classIndex = errorClasses(task).findIndex((each) => error instanceof each);
+  // The properties of other errors may not be cloneable.
+  const properties = classIndex < (task?.errors?.length ?? 0) ? { ...error } : {};
+  return { classIndex, message: error.message, stack: error.stack, properties };
+}

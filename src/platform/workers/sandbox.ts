@@ -1,0 +1,64 @@
+/**
+ * Runs code whose cost a client controls, such as compiling its regular expression or schema (ADR 0076). In production a
+ * task runs in a worker thread that is terminated when it takes too much time or memory (`worker-sandbox.ts`).
+ */
+import { closed } from './executor.ts';
+import { TaskCache } from './task-cache.ts';
+
+export type ErrorClass = abstract new (...args: never[]) => Error;
+
+/** A synchronous function that may be terminated at any point. Its module must export it. */
+export interface Task<Input, Output> {
+  /** `MODULE/NAME`, where `MODULE` is the key of its module in `src/sandbox-worker.ts`. */
+  readonly name: `${string}/${string}`;
+  /** Input and output are structured clones, so a `Buffer` arrives as a `Uint8Array`. */
+  readonly run: (input: Input, cache: TaskCache) => Output;
+  /** Errors of these classes reach the caller with their class and enumerable properties. List subclasses first. */
+  readonly errors?: readonly ErrorClass[];
+}
+
+export interface TaskOptions {
+  /** The client that the task runs for. An owner's tasks run one at a time, in order, and owners take turns. */
+  readonly owner: string;
+  /** Overrides the sandbox's timeout. Waiting, thread startup and module loading do not count. */
+  readonly timeoutMs?: number | undefined;
+  /** Cancels the task if it has not started when its turn comes. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+export interface Sandbox {
+  /** Rejects with the task's error, a `SandboxError`, the signal's reason, or an `ExecutorError` after `close()`. */
+  run<Input, Output>(task: Task<Input, Output>, input: Input, options: TaskOptions): Promise<Output>;
+  /** Terminates all tasks and accepts no more. */
+  close(): Promise<void>;
+}
+
+/** `QUEUE_FULL` is retriable. The others mean that the input is too expensive. */
+export type SandboxErrorCode = 'TIMEOUT' | 'OUT_OF_MEMORY' | 'QUEUE_FULL';
+
+/** The message is a clause for the client, such as "it takes more than 5000 ms". */
+export class SandboxError extends Error {
+  override readonly name = 'SandboxError';
+  readonly code: SandboxErrorCode;
+
+  constructor(code: SandboxErrorCode, message: string, options?: ErrorOptions) {
+    super(message, options);
+    this.code = code;
+  }
+}
+
+/** Runs tasks on the event loop without limits. For simulations, where real time must not affect the result. */
+export class InlineSandbox implements Sandbox {
+  readonly #cache = new TaskCache();
+  #isClosed = false;
+
+  async run<Input, Output>(task: Task<Input, Output>, input: Input, { signal }: TaskOptions): Promise<Output> {
+    signal?.throwIfAborted();
+    if (this.#isClosed) throw closed(task.name);
+    return structuredClone(task.run(structuredClone(input), this.#cache));
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+  }
+}

@@ -1,0 +1,183 @@
+/**
+ * Runs tasks in worker threads, and terminates a thread whose task exceeds the timeout or the memory limit. Threads start on
+ * demand and end when idle. An owner occupies at most one thread, so its slow tasks delay only its own.
+ */
+import { clearTimeout, setTimeout } from '../real-time.ts';
+import { closed } from './executor.ts';
+import { type Sandbox, SandboxError, type Task, type TaskOptions } from './sandbox.ts';
+import { errorClasses, LOAD, type TaskFailure } from './sandbox-host.ts';
+import { WorkerThread } from './worker-thread.ts';
+
+export interface WorkerSandboxOptions {
+  /** Path of the threads' entry, a module that calls `serveTasks`. */
+  readonly file: string;
+  readonly threads?: number;
+  readonly timeoutMs?: number;
+  /** What a task may allocate. */
+  readonly maxMemoryMb?: number;
+  readonly maxQueuedPerOwner?: number;
+  /** While this many tasks are queued, only owners without tasks may add one. */
+  readonly maxQueued?: number;
+  readonly idleMs?: number;
+}
+
+const DEFAULTS = {
+  threads: 4,
+  timeoutMs: 5000,
+  maxMemoryMb: 256,
+  maxQueuedPerOwner: 4096,
+  maxQueued: 16_384,
+  idleMs: 30_000,
+};
+const TICK_MS = 50;
+/** Far above `maxMemoryMb`: V8 aborts the whole process if a thread reaches this limit with a large allocation. */
+const MAX_HEAP_MB = 4096;
+
+interface Queued {
+  readonly task: Pick<Task<never, unknown>, 'name' | 'errors'>;
+  readonly input: unknown;
+  readonly options: TaskOptions;
+  readonly resolve: (output: never) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+interface Thread {
+  readonly worker: WorkerThread;
+  /** The names of the tasks that it has loaded. */
+  readonly loaded: Set<string>;
+  task?: Queued['task'];
+  idleTimer?: NodeJS.Timeout;
+}
+
+export class WorkerSandbox implements Sandbox {
+  readonly #options: Required<WorkerSandboxOptions>;
+  /** The unfinished tasks of each owner. Only the first can be running. */
+  readonly #queues = new Map<string, Queued[]>();
+  /** Owners that wait for a thread, in the order of their turns. */
+  readonly #waiting = new Set<string>();
+  readonly #threads = new Set<Thread>();
+  /** The most recently used last, since its cache is the warmest. */
+  #idle: Thread[] = [];
+  #queued = 0;
+  #isClosed = false;
+
+  constructor(options: WorkerSandboxOptions) {
+    this.#options = { ...DEFAULTS, ...options };
+  }
+
+  get threadCount(): number {
+    return this.#threads.size;
+  }
+
+  run<Input, Output>(task: Task<Input, Output>, input: Input, options: TaskOptions): Promise<Output> {
+    return new Promise((resolve, reject) => {
+      const { maxQueued, maxQueuedPerOwner } = this.#options;
+      const queued = { task, input, options, resolve, reject };
+      const queue = this.#queues.get(options.owner);
+      if (queue === undefined) {
+        this.#queues.set(options.owner, [queued]);
+        this.#waiting.add(options.owner);
+      } else if (queue.length < maxQueuedPerOwner && this.#queued < maxQueued) queue.push(queued);
+      else
+        throw new SandboxError('QUEUE_FULL', 'too many patterns and schemas are waiting to be processed; retry later');
+      this.#queued++;
+      this.#dispatch();
+    });
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    await Promise.all([...this.#threads].map((thread) => this.#end(thread, closed('a task'))));
+  }
+
+  #dispatch(): void {
+    for (const owner of this.#waiting) {
+      if (this.#queues.size - this.#waiting.size >= this.#options.threads) return;
+      this.#waiting.delete(owner);
+      const queue = this.#queues.get(owner)!;
+      const queued = queue[0]!;
+      const finish = (): void => {
+        queue.shift();
+        this.#queued--;
+        if (queue.length === 0) this.#queues.delete(owner);
+        else this.#waiting.add(owner);
+        this.#dispatch();
+      };
+      void this.#execute(queued).finally(finish).then(queued.resolve, queued.reject);
+    }
+  }
+
+  async #execute({ task, input, options }: Queued): Promise<never> {
+    if (this.#isClosed) throw closed(task.name);
+    options.signal?.throwIfAborted();
+    const { timeoutMs = this.#options.timeoutMs } = options;
+    const thread = this.#idle.pop() ?? this.#start();
+    clearTimeout(thread.idleTimer);
+    thread.task = task;
+    let stopWatching: (() => void) | undefined;
+    try {
+      if (!thread.loaded.has(task.name)) await thread.worker.run({ name: LOAD }, task.name);
+      thread.loaded.add(task.name);
+      stopWatching = watch(timeoutMs, this.#options.maxMemoryMb, (error) => void this.#end(thread, error));
+      return await thread.worker.run<unknown, never>({ name: task.name }, input);
+    } finally {
+      stopWatching?.();
+      if (this.#threads.has(thread)) {
+        this.#idle.push(thread);
+        thread.idleTimer = setTimeout(() => void this.#end(thread, closed('a task')), this.#options.idleMs).unref();
+      }
+    }
+  }
+
+  #start(): Thread {
+    const worker = new WorkerThread({
+      file: this.#options.file,
+      maxHeapMb: MAX_HEAP_MB,
+      errors: { decode: (failure: TaskFailure) => errorOf(failure, thread.task) },
+      onGone: () => this.#forget(thread),
+    });
+    const thread: Thread = { worker, loaded: new Set() };
+    this.#threads.add(thread);
+    return thread;
+  }
+
+  #end(thread: Thread, reason: Error): Promise<void> {
+    this.#forget(thread);
+    return thread.worker.end(reason);
+  }
+
+  #forget(thread: Thread): void {
+    clearTimeout(thread.idleTimer);
+    this.#threads.delete(thread);
+    this.#idle = this.#idle.filter((each) => each !== thread);
+  }
+}
+
+/**
+ * Calls `terminate` when a running task exceeds a limit. Returns a function that stops watching.
+ *
+ * Node 20 cannot measure another thread, so both figures come from the process. Each tick counts its CPU time, up to the
+ * tick's length, which leaves out time in which it was stalled. Memory is its growth outside the main thread.
+ */
+function watch(timeoutMs: number, maxMemoryMb: number, terminate: (error: SandboxError) => void): () => void {
+  const start = process.memoryUsage();
+  let lastCpu = process.cpuUsage();
+  let usedMs = 0;
+  const timer = setTimeout(() => {
+    const { user, system } = process.cpuUsage(lastCpu);
+    lastCpu = process.cpuUsage();
+    usedMs += Math.min((user + system) / 1000, TICK_MS);
+    const { rss, heapTotal, external } = process.memoryUsage();
+    const grownBytes = rss - start.rss - Math.max(heapTotal + external - start.heapTotal - start.external, 0);
+    if (usedMs >= timeoutMs) terminate(new SandboxError('TIMEOUT', `it takes more than ${timeoutMs} ms`));
+    else if (grownBytes > maxMemoryMb * 1024 * 1024) {
+      terminate(new SandboxError('OUT_OF_MEMORY', `it needs more than ${maxMemoryMb} MB of memory`));
+    } else timer.refresh();
+  }, TICK_MS);
+  return () => clearTimeout(timer);
+}
+
+function errorOf({ classIndex, message, stack, properties }: TaskFailure, task: Thread['task']): Error {
+  const error = Object.assign(new Error(message), properties, { stack });
+  return Object.setPrototypeOf(error, (errorClasses(task)[classIndex] ?? Error).prototype);
+}
