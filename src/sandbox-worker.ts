@@ -1,4 +1,6 @@
 /** The entry of sandbox threads: the modules that export tasks, by the prefix of their tasks' names. */
 import { serveTasks } from './platform/workers/sandbox-host.ts';
 
-serveTasks({});
+serveTasks({
+  schemas: () => import('./schemas/tasks.ts'),
+});

@@ -12,6 +12,7 @@ import type { Network } from '../platform/network/network.ts';
 import { openTelemetry } from '../platform/open-telemetry.ts';
 import type { Random } from '../platform/random.ts';
 import type { Executor } from '../platform/workers/executor.ts';
+import type { Sandbox } from '../platform/workers/sandbox.ts';
 import type { ServedHttp } from './deferred-http.ts';
 import { serveHttpLazily } from './serve-http.ts';
 import { createMissingTopics } from './start-topics.ts';
@@ -24,6 +25,7 @@ export interface LaunchOptions {
   readonly clusterId?: string;
   readonly fs?: FileSystem;
   readonly executor?: Executor;
+  readonly sandbox?: Sandbox;
   readonly clock: Clock;
   readonly random?: Random;
   readonly network?: Network;

@@ -32,6 +32,8 @@ export interface HttpContext {
   readonly open: OpenCounts;
   /** The request's user. Requests that last must check from time to time whether the login is still valid. */
   loginOf(request: FastifyRequest): Login;
+  /** Whose share of a shared pool the request uses: its principal, or its network if it is anonymous. */
+  poolClientOf(request: FastifyRequest): string;
   /** The local client for the request's user. It closes with the connection. */
   clientOf(request: FastifyRequest): LocalClient;
   /** A further local client, which the caller must close. */

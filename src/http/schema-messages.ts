@@ -1,4 +1,5 @@
 /** Reads and writes messages with schemas. The registry is loaded with the first message that needs it. */
+import type { FastifyRequest } from 'fastify';
 import { KafkaError } from '../../protocol/errors.ts';
 import { batches, records } from '../../protocol/records/batch.ts';
 import type { LocalClient } from '../client/local/local-client.ts';
@@ -8,11 +9,17 @@ import { type DecodedMessage, mayHaveSchema } from '../schemas/wire.ts';
 import type { HttpContext } from './context.ts';
 import type { MessageReader, ReadLimits } from './topic-reader.ts';
 
-type Context = Pick<HttpContext, 'config' | 'scheduler' | 'schemaRegistry'>;
+/** Keeps the request's share until the work has ended. Otherwise clients could queue tasks without limit by disconnecting. */
+export function holdingShare<T>(request: FastifyRequest, context: HttpContext, work: () => Promise<T>): Promise<T> {
+  const result = work();
+  context.admitted(request).keepFor(Promise.allSettled([result]).then(() => {}));
+  return result;
+}
 
 /** A reader whose keys and values are JSON text where they have a schema. */
-export function decoding(reader: MessageReader, client: LocalClient, context: Context): MessageReader {
+export function decoding(reader: MessageReader, request: FastifyRequest, context: HttpContext): MessageReader {
   if (context.config.schemaRegistry === 'off') return reader;
+  const [client, owner] = [context.clientOf(request), context.poolClientOf(request)];
   return {
     get offsets() {
       return reader.offsets;
@@ -27,9 +34,10 @@ export function decoding(reader: MessageReader, client: LocalClient, context: Co
       const wantsAlso = wants && { wants: async (bytes: Buffer) => (await wants(bytes)) || hasSchemas(bytes) };
       const messages: ConsumedMessage[] = await reader.read({ ...limits, ...wantsAlso });
       if (!messages.some(mayHaveSchema)) return messages;
-      const { decodeMessages } = await import('../schemas/load.ts');
-      const [registry, slices] = [await context.schemaRegistry(), context.scheduler.slices()];
-      const decoded = await decodeMessages(registry, client.cluster, messages, slices, limits.maxBytes);
+      const decoded = await holdingShare(request, context, async () => {
+        const { decodeMessages } = await import('../schemas/load.ts');
+        return decodeMessages(await context.schemaRegistry(), client.cluster, messages, { owner }, limits.maxBytes);
+      });
       reader.unread(messages.slice(decoded.length));
       return decoded;
     },
@@ -47,19 +55,32 @@ function hasSchemas(bytes: Buffer): boolean {
   return false;
 }
 
-/** Encodes keys and values, which must be JSON, with the chosen schemas. Rejects with INVALID_REQUEST. */
+/**
+ * Encodes keys and values, which must be JSON, with the chosen schemas. Rejects with TOPIC_AUTHORIZATION_FAILED before any
+ * work, with INVALID_REQUEST, and with MESSAGE_TOO_LARGE if the result would be larger than a request may be.
+ */
 export async function encoded(
   messages: readonly Message[],
-  choices: SchemaChoices,
+  choices: SchemaChoices & { readonly topic: string },
   client: LocalClient,
-  context: Context,
+  request: FastifyRequest,
+  context: HttpContext,
 ): Promise<readonly Message[]> {
   if (choices.keySchema === undefined && choices.valueSchema === undefined) return messages;
   if (context.config.schemaRegistry === 'off') {
     throw new KafkaError('INVALID_REQUEST', 'schemas cannot be used: this broker has schema.registry=off');
   }
-  const { SchemaValues } = await import('../schemas/load.ts');
-  const values = await SchemaValues.read(await context.schemaRegistry(), client.cluster);
-  const where = (at: number): string => (messages.length > 1 ? `records[${at}].` : '');
-  return values.encodeAll(messages, choices, context.scheduler.slices(), where);
+  const owner = context.poolClientOf(request);
+  return holdingShare(request, context, async () => {
+    const { SchemaValues } = await import('../schemas/load.ts');
+    const values = await SchemaValues.read(await context.schemaRegistry(), client.cluster, { owner });
+    return values.encodeAll(messages, choices, {
+      maxBytes: context.config.httpRequestMaxBytes,
+      where: (at) => (messages.length > 1 ? `records[${at}].` : ''),
+      reserve(bytes) {
+        if (context.admitted(request).grow(bytes)) return;
+        throw new KafkaError('BROKER_NOT_AVAILABLE', 'http.max.in.flight.bytes is reached');
+      },
+    });
+  });
 }

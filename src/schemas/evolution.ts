@@ -1,16 +1,15 @@
 /** Applies a subject's compatibility level to a new schema. */
-import { Budget, MAX_STEPS, type ParsedSchema } from './formats/format.ts';
-import type { SchemaParser } from './parser.ts';
+import { type GivenSchema, type SchemaParser, sourceOf } from './parser.ts';
 import { configIn } from './settings.ts';
 import type { SchemaContent, SchemaVersion } from './store/records.ts';
 import type { RegistryState } from './store/state.ts';
+import { compareSchemas, findFields, type SchemaSource } from './tasks.ts';
 
 export interface Candidate extends SchemaContent {
   readonly subject: string;
-  readonly parsed: ParsedSchema;
+  readonly parsed: GivenSchema;
 }
 
-const STEPS_PER_VERSION = 20_000;
 const MAX_MESSAGES = 20;
 /** Longer schemas are not repeated in messages. */
 const MAX_SHOWN_LENGTH = 10_000;
@@ -26,18 +25,17 @@ export async function incompatibilities(
   earlier: readonly SchemaVersion[],
 ): Promise<string[]> {
   const { compatibilityLevel, compatibilityGroup, validateFields } = configIn(state, candidate.subject);
-  const conflicts = validateFields === true ? reservationProblems(candidate, earlier.at(-1)) : [];
+  const conflicts = validateFields === true ? await reservationProblems(parser, candidate, earlier.at(-1)) : [];
   if (conflicts.length > 0) return conflicts.slice(0, MAX_MESSAGES);
   const level = String(compatibilityLevel);
   if (level === 'NONE') return [];
   const groupOf = ({ metadata }: SchemaContent): unknown =>
     typeof compatibilityGroup === 'string' ? metadata?.properties?.[compatibilityGroup] : undefined;
   const related = earlier.filter((each) => groupOf(each) === groupOf(candidate));
-  const budget = new Budget(MAX_STEPS + STEPS_PER_VERSION * related.length);
   for (const old of related.slice(level.endsWith('_TRANSITIVE') ? 0 : -1).reverse()) {
     const messages =
       old.schemaType === candidate.schemaType
-        ? await messagesOf(parser, budget, level, candidate.parsed, await parser.stored(state, old))
+        ? await messagesOf(parser, level, candidate.parsed.source, sourceOf(state, old))
         : ['Incompatible because of different schema type'];
     if (messages.length === 0) continue;
     const schema = old.schema.length > MAX_SHOWN_LENGTH ? [] : [`{oldSchema: '${old.schema}'}`];
@@ -47,12 +45,16 @@ export async function incompatibilities(
 }
 
 /** The property `confluent:reserved` lists names that top-level fields must not have, now or in later versions. */
-function reservationProblems(candidate: Candidate, previous: SchemaVersion | undefined): string[] {
+async function reservationProblems(
+  parser: SchemaParser,
+  candidate: Candidate,
+  previous: SchemaVersion | undefined,
+): Promise<string[]> {
   const reservedIn = (schema: SchemaContent | undefined): string[] =>
     (schema?.metadata?.properties?.['confluent:reserved'] ?? '').split(',').flatMap((name) => name.trim() || []);
   const reserved = new Set(reservedIn(candidate));
   const removed = reservedIn(previous).filter((name) => !reserved.has(name));
-  const used = candidate.parsed.fieldNames().filter((name) => reserved.has(name));
+  const used = await parser.run(findFields, { source: candidate.parsed.source, names: [...reserved] });
   return [
     ...removed.map((name) => `The old schema reserves the field ${name} in its metadata, and the new schema does not.`),
     ...used.map((name) => `The new schema has the field ${name}, which its metadata reserves.`),
@@ -61,10 +63,9 @@ function reservationProblems(candidate: Candidate, previous: SchemaVersion | und
 
 async function messagesOf(
   parser: SchemaParser,
-  budget: Budget,
   level: string,
-  now: ParsedSchema,
-  old: ParsedSchema,
+  now: SchemaSource,
+  old: SchemaSource,
 ): Promise<string[]> {
   const messages: string[] = [];
   const directions = [
@@ -74,8 +75,8 @@ async function messagesOf(
   for (const { reader, writer } of directions.filter(({ isChecked }) => isChecked)) {
     const [readerName, writerName] =
       reader === now ? ['the new schema', 'the old schema'] : ['the old schema', 'the new schema'];
-    const problems = await parser.run(reader.problemsReading(writer, budget));
-    for (const { type, path, why } of problems.slice(0, MAX_MESSAGES)) {
+    const problems = await parser.run(compareSchemas, { reader, writer, maxProblems: MAX_MESSAGES });
+    for (const { type, path, why } of problems) {
       const description = why.replaceAll('{reader}', readerName).replaceAll('{writer}', writerName);
       messages.push(`{errorType:'${type}', description:'${description} (path '${path || '/'}')'}`);
     }

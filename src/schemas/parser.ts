@@ -1,86 +1,100 @@
-/** Parses schemas together with their references, in slices. The code of a format is loaded with its first schema. */
-import type { Scheduler } from '../platform/scheduler.ts';
-import { invalidSchema, messageOf, RegistryError } from './errors.ts';
-import { MAX_DEPTH, type Parse, type ParsedSchema, type Source, type Steps } from './formats/format.ts';
+/** Collects a schema's references, and has the sandbox parse it. The event loop never holds a parsed schema (ADR 0077). */
+import { KafkaError } from '../../protocol/errors.ts';
+import { type Sandbox, SandboxError, type Task, type TaskOptions } from '../platform/workers/sandbox.ts';
+import { invalidSchema, RegistryError } from './errors.ts';
+import { MAX_DEPTH, type Source } from './formats/format.ts';
 import type { SchemaContent, SchemaVersion } from './store/records.ts';
 import { type RegistryState, referredSubject } from './store/state.ts';
-
-const FORMATS = new Map<string, () => Promise<Parse>>([
-  ['JSON', async () => (await import('./formats/json/json.ts')).parseJsonSchema],
-  ['PROTOBUF', async () => (await import('./formats/protobuf/protobuf.ts')).parseProtobuf],
-  ['AVRO', async () => (await import('./formats/avro/avro.ts')).parseAvro],
-]);
-export const SCHEMA_TYPES = [...FORMATS.keys()];
+import { type IdentityKind, identifySchema, prepareSchema, type SchemaSource } from './tasks.ts';
 
 /** In characters. A topic's default limit for a batch allows no more. */
 const MAX_LENGTH = 1024 * 1024;
 const MAX_LENGTH_WITH_REFERENCES = 2 * MAX_LENGTH;
 const MAX_REFERENCES = 1000;
-/** The texts of the schemas that stay parsed. They take about twenty times as much memory. */
-const KEPT_LENGTH = 2 * MAX_LENGTH;
 
+/** A valid schema that a client has sent. */
+export interface GivenSchema {
+  readonly source: SchemaSource;
+  /** The text to store. */
+  readonly text: string;
+  /** Equal for texts that differ only in their layout. */
+  readonly identity: string;
+}
+
+/** The identities of stored versions. They save a lookup one task per version of its subject. */
+export type Identities = WeakMap<SchemaVersion, Partial<Record<IdentityKind, string>>>;
+
+/** Works on schemas for one client. */
 export class SchemaParser {
-  readonly #scheduler: Scheduler;
-  /** The least recently used first. Failures are kept too, or each message with such a schema would be parsed again. */
-  readonly #kept = new Map<SchemaVersion, { readonly parsed: Promise<ParsedSchema>; readonly length: number }>();
-  #keptLength = 0;
+  readonly #sandbox: Sandbox;
+  readonly #options: TaskOptions;
+  readonly #identities: Identities;
 
-  constructor(scheduler: Scheduler) {
-    this.#scheduler = scheduler;
+  constructor(sandbox: Sandbox, options: TaskOptions, identities: Identities) {
+    this.#sandbox = sandbox;
+    this.#options = options;
+    this.#identities = identities;
   }
 
   /**
    * A schema that a client has sent for a subject. Rejects with INVALID_SCHEMA or SCHEMA_TOO_LARGE.
-   * @param isNew validates it as the subject's next version
+   * `isNew` validates it as the subject's next version.
    */
-  async given(state: RegistryState, subject: string, content: SchemaContent, isNew: boolean): Promise<ParsedSchema> {
+  async given(
+    state: RegistryState,
+    subject: string,
+    content: SchemaContent,
+    { isNew, normalize }: { readonly isNew: boolean; readonly normalize: boolean },
+  ): Promise<GivenSchema> {
     if (content.schema.length > MAX_LENGTH) {
       throw new RegistryError('SCHEMA_TOO_LARGE', `The schema has more than ${MAX_LENGTH} characters`);
     }
     const references = referencesOf(state, subject, content, isNew);
-    // Otherwise a subject that another registry has accepted could never get another version.
-    const previous = isNew ? await this.storedIfValid(state, state.versions(subject).at(-1)) : undefined;
-    const tolerated = new Set(previous?.flaws && (await this.run(previous.flaws())));
-    return this.#parse(content.schemaType, { text: content.schema, references, isNew, tolerated });
+    const source = { type: content.schemaType, text: content.schema, references };
+    const latest = isNew ? state.versions(subject).at(-1) : undefined;
+    const previous = latest && (await unlessInvalid(() => sourceOf(state, latest)));
+    return { source, ...(await this.run(prepareSchema, { source, normalize, isNew, previous })) };
   }
 
-  /** Undefined also for a version that another registry has accepted and Samsa cannot parse. */
-  async storedIfValid(state: RegistryState, stored: SchemaVersion | undefined): Promise<ParsedSchema | undefined> {
-    return stored && this.stored(state, stored).catch(() => undefined);
+  /** Undefined for a version that another registry has accepted and Samsa cannot parse. */
+  async identityOf(state: RegistryState, stored: SchemaVersion, kind: IdentityKind): Promise<string | undefined> {
+    const known = this.#identities.get(stored) ?? {};
+    this.#identities.set(stored, known);
+    const identity =
+      known[kind] ?? (await unlessInvalid(() => this.run(identifySchema, { source: sourceOf(state, stored), kind })));
+    if (identity !== undefined) known[kind] = identity;
+    return identity;
   }
 
-  async stored(state: RegistryState, stored: SchemaVersion): Promise<ParsedSchema> {
-    let kept = this.#kept.get(stored);
-    if (kept === undefined) {
-      const references = referencesOf(state, stored.subject, stored, false);
-      const length = references.reduce((sum, { text }) => sum + text.length, stored.schema.length + 256);
-      kept = { length, parsed: this.#parse(stored.schemaType, { text: stored.schema, references, isNew: false }) };
-      this.#keptLength += length;
-    }
-    this.#kept.delete(stored);
-    this.#kept.set(stored, kept);
-    for (const [oldest, { length }] of this.#kept) {
-      if (this.#keptLength <= KEPT_LENGTH || oldest === stored) break;
-      this.#kept.delete(oldest);
-      this.#keptLength -= length;
-    }
-    return kept.parsed;
-  }
-
-  /** Runs work on schemas in slices. */
-  run<T>(steps: Steps<T>): Promise<T> {
-    return this.#scheduler.slices().run(steps);
-  }
-
-  async #parse(type: string, source: Source): Promise<ParsedSchema> {
-    const parse = await FORMATS.get(type)?.();
-    if (parse === undefined) throw invalidSchema(`the type ${type} is not one of ${SCHEMA_TYPES.join(', ')}`);
+  /** Rejects with INVALID_SCHEMA if the task exceeds a limit of the sandbox. That verdict is never cached. */
+  async run<Input, Output>(task: Task<Input, Output>, input: Input): Promise<Output> {
+    const attempt = () => this.#sandbox.run(task, input, this.#options);
     try {
-      return await this.run(parse(source));
-    } catch (failure) {
-      // The libraries throw errors of all kinds.
-      throw failure instanceof RegistryError ? failure : invalidSchema(messageOf(failure), failure);
+      return await attempt().catch((failure: unknown) => {
+        // The cached schemas of other clients may have filled the heap. They have ended with their thread.
+        if (failure instanceof SandboxError && failure.code === 'OUT_OF_MEMORY') return attempt();
+        throw failure;
+      });
+    } catch (cause) {
+      if (!(cause instanceof SandboxError)) throw cause;
+      if (cause.code === 'QUEUE_FULL') throw new KafkaError('BROKER_NOT_AVAILABLE', cause.message, { cause });
+      throw invalidSchema(`it is too complex: ${cause.message}`, cause);
     }
+  }
+}
+
+/** Throws INVALID_SCHEMA. */
+export function sourceOf(state: RegistryState, stored: SchemaVersion): SchemaSource {
+  const references = referencesOf(state, stored.subject, stored, false);
+  return { type: stored.schemaType, text: stored.schema, references };
+}
+
+async function unlessInvalid<T>(work: () => T | Promise<T>): Promise<T | undefined> {
+  try {
+    return await work();
+  } catch (failure) {
+    if (failure instanceof RegistryError) return undefined;
+    throw failure;
   }
 }
 

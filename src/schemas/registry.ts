@@ -1,11 +1,11 @@
 /** A schema registry that is compatible with Confluent's. It needs only a client of the cluster. */
 import type { Cluster } from '../client/cluster.ts';
 import type { Scheduler } from '../platform/scheduler.ts';
+import type { Sandbox, TaskOptions } from '../platform/workers/sandbox.ts';
 import { mergedMetadata, mergedRuleSet, readMetadata, readRuleSet, versionIn, withVersion } from './contracts.ts';
 import { invalidSchema, RegistryError } from './errors.ts';
 import { type Candidate, incompatibilities } from './evolution.ts';
-import type { ParsedSchema } from './formats/format.ts';
-import { SchemaParser } from './parser.ts';
+import { type Identities, SchemaParser } from './parser.ts';
 import { inAllContexts, LATEST, subjectNotFound, versionOf } from './queries.ts';
 import { checkWritable, configIn, modeIn, withoutAlias } from './settings.ts';
 import {
@@ -24,6 +24,8 @@ import { checkSubject, contextOf, DEFAULT_CONTEXT } from './subjects.ts';
 /** A schema as a client sends it. The version of a reference may be `LATEST`. */
 export interface SchemaRequest extends SchemaContent {
   readonly subject: string;
+  /** The client that the sandbox works for. */
+  readonly owner: string;
   /** Only for imports. */
   readonly id?: number | undefined;
   /** Only for imports. Default: computed from the content. */
@@ -43,27 +45,40 @@ type Prepared = Candidate & SchemaRequest;
 
 /** Messages have 32 bits for it. */
 const MAX_ID = 2 ** 31 - 1;
+/** Changes are serialized, so their tasks must not wait in the queue of one client. */
+const CHANGES_OWNER = 'schema changes';
 
 export class SchemaRegistry {
   readonly store: SchemaStore;
-  readonly parser: SchemaParser;
-  /** Keys and values are converted without a pause, so larger ones are not. */
+  /** Larger keys and values are not converted. */
   readonly maxValueBytes: number;
   readonly #scheduler: Scheduler;
+  readonly #sandbox: Sandbox;
+  readonly #identities: Identities = new WeakMap();
 
-  constructor(topic: string, scheduler: Scheduler, maxValueBytes = 256 * 1024) {
+  constructor(topic: string, scheduler: Scheduler, sandbox: Sandbox, maxValueBytes = 256 * 1024) {
     this.maxValueBytes = maxValueBytes;
     this.#scheduler = scheduler;
+    this.#sandbox = sandbox;
     this.store = new SchemaStore(topic, scheduler);
-    this.parser = new SchemaParser(scheduler);
   }
 
-  /** Adds a version to a subject, unless it has the schema already. Resolves with the version. */
+  parser({ owner, timeoutMs }: TaskOptions): SchemaParser {
+    return new SchemaParser(this.#sandbox, { owner, timeoutMs }, this.#identities);
+  }
+
+  /**
+   * Adds a version to a subject, unless it has the schema already. Resolves with the version.
+   */
   async register(cluster: Cluster, request: SchemaRequest): Promise<SchemaVersion> {
     checkSubject(request.subject);
     // Producers register their schemas at each start. They do not wait for changes of others, and need no permission to write.
-    const known = await this.registered(await this.store.read(cluster), request);
-    return known ?? this.store.change(cluster, (current) => this.#decide(current, request));
+    const state = await this.store.read(cluster);
+    const known = await this.registered(state, request);
+    if (known !== undefined) return known;
+    // A dry run, so that a schema that exceeds the sandbox's limits does not delay the changes of others.
+    await this.#decide(state, request);
+    return this.store.change(cluster, (current) => this.#decide(current, { ...request, owner: CHANGES_OWNER }));
   }
 
   /** The version that makes a registration unnecessary. */
@@ -100,7 +115,7 @@ export class SchemaRegistry {
     const all = state.versions(prepared.subject);
     const isAll = version === undefined || (version === LATEST && all.length === 0);
     return incompatibilities(
-      this.parser,
+      this.parser(request),
       state,
       prepared,
       isAll ? all : [versionOf(state, prepared.subject, version, false)],
@@ -127,7 +142,7 @@ export class SchemaRegistry {
     if (!isImport && version !== next) throw invalidSchema(`the next version of ${subject} is ${next}, not ${version}`);
     const prepared = isImport ? given : numbered(inherit(state, given), version);
     if (!isImport && !request.force) {
-      const reasons = await incompatibilities(this.parser, state, prepared, state.versions(subject));
+      const reasons = await incompatibilities(this.parser(request), state, prepared, state.versions(subject));
       const why = `Schema being registered is incompatible with an earlier schema for subject "${subject}"`;
       if (reasons.length > 0)
         throw new RegistryError('INCOMPATIBLE_SCHEMA', `${why}, details: [${reasons.join(', ')}]`);
@@ -186,9 +201,9 @@ export class SchemaRegistry {
     });
     if (normalize) references.sort((a, b) => (a.name < b.name ? -1 : 1));
     const content = { schemaType: given.schemaType, schema: given.schema, references };
-    const parsed = await this.parser.given(state, subject, content, isNew && config.validateNewSchemas !== false);
-    const { text } = normalize ? await this.parser.run(parsed.normalized()) : parsed;
-    return { ...request, ...content, subject, normalize, parsed, schema: text };
+    const checks = { isNew: isNew && config.validateNewSchemas !== false, normalize };
+    const parsed = await this.parser(request).given(state, subject, content, checks);
+    return { ...request, ...content, subject, normalize, parsed, schema: parsed.text };
   }
 
   async #registered(state: RegistryState, prepared: Prepared): Promise<SchemaVersion | undefined> {
@@ -216,19 +231,15 @@ export class SchemaRegistry {
     const { normalize, parsed, references } = wanted;
     const exact = versions.findLast((each) => isSameContent(each, wanted));
     if (exact !== undefined) return exact;
-    const identityOf = async (schema: ParsedSchema) =>
-      (normalize ? await this.parser.run(schema.normalized()) : schema).identity;
-    const identity = await identityOf(parsed);
+    const parser = this.parser(wanted);
     const slices = this.#scheduler.slices().begin();
     for (const each of versions.toReversed()) {
       if (slices.isOver) await slices.pause();
       // Java's serializers send an Avro schema with the definitions of its references.
       const mayBeResolved = references.length === 0 && each.references.length > 0;
       if (!matchesParts(mayBeResolved ? { ...each, references } : each, wanted)) continue;
-      const other = await this.parser.storedIfValid(state, each);
-      if (other === undefined) continue;
-      const resolved = mayBeResolved && other.resolved ? await this.parser.run(other.resolved(true)) : undefined;
-      if ((resolved ?? (await identityOf(other))) === identity) return each;
+      const kind = mayBeResolved && each.schemaType === 'AVRO' ? 'resolved' : normalize ? 'normalized' : 'plain';
+      if ((await parser.identityOf(state, each, kind)) === parsed.identity) return each;
     }
     return undefined;
   }

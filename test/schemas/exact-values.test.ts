@@ -5,13 +5,12 @@
 import fc from 'fast-check';
 import protobuf from 'protobufjs';
 import { describe, expect, test } from 'vitest';
-import { runToEnd } from '../../src/platform/workers/executor.ts';
 import { parseAvro } from '../../src/schemas/formats/avro/avro.ts';
 import type { Parse, ParsedSchema } from '../../src/schemas/formats/format.ts';
 import { parseJsonSchema } from '../../src/schemas/formats/json/json.ts';
 import { parseProtobuf } from '../../src/schemas/formats/protobuf/protobuf.ts';
 
-const parsed = (parse: Parse, text: string) => runToEnd(parse({ text, references: [], isNew: true }));
+const parsed = (parse: Parse, text: string) => parse({ text, references: [], isNew: true });
 const avro = (schema: unknown) => parsed(parseAvro, JSON.stringify(schema));
 const IMPORTS = ['any', 'duration', 'field_mask', 'struct', 'timestamp', 'wrappers']
   .map((name) => `import "google/protobuf/${name}.proto";`)

@@ -1,13 +1,12 @@
 /** Verdicts are those of Confluent's documentation. `compat-tests/schemas` compares Avro's with Confluent's own code. */
 import { describe, expect, test } from 'vitest';
-import { runToEnd } from '../../src/platform/workers/executor.ts';
 import { parseAvro } from '../../src/schemas/formats/avro/avro.ts';
-import { Budget, type Parse, type Steps } from '../../src/schemas/formats/format.ts';
+import { type Parse, ValueTooLargeError } from '../../src/schemas/formats/format.ts';
 import { parseJsonSchema } from '../../src/schemas/formats/json/json.ts';
 import { parseProtobuf } from '../../src/schemas/formats/protobuf/protobuf.ts';
 
 const parser = (parse: Parse, textOf: (schema: unknown) => string) => (schema: unknown) =>
-  runToEnd(parse({ text: textOf(schema), references: [], isNew: true }));
+  parse({ text: textOf(schema), references: [], isNew: true });
 const avro = parser(parseAvro, JSON.stringify);
 const json = parser(parseJsonSchema, JSON.stringify);
 const proto = parser(parseProtobuf, (text) =>
@@ -120,7 +119,7 @@ describe.each([
   },
 ])('$name', ({ parse, changes, invalid }) => {
   test.each<unknown[]>(changes)('from %j to %j: %s', (before, after, problem) => {
-    const problems = runToEnd(parse(after).problemsReading(parse(before), new Budget()));
+    const problems = parse(after).problemsReading(parse(before));
     expect(problems[0]?.type ?? null).toBe(problem);
   });
 
@@ -236,7 +235,6 @@ describe('hostile input', () => {
     $ref: '#/$defs/0',
     $defs: { ...times(50, (at) => ({ [keyword]: times(2, () => ({ $ref: `#/$defs/${at + 1}` })) })), 50: NUMBER },
   });
-  const pausesOf = (steps: Steps<unknown>): number => [...steps].length;
 
   test('deep nesting is refused', () => {
     expect(() => parser(parseAvro, String)('['.repeat(100_000))).toThrow(/nested more than/);
@@ -244,24 +242,24 @@ describe('hostile input', () => {
     expect(() => avro(record({ self: 'R' })).decode(Buffer.alloc(1), 1e6)).toThrow(/nested more than/);
   });
 
-  test('large schemas are parsed with pauses', () => {
-    const fields = Object.fromEntries(times(1000, (at) => [`f${at}`, 'int']));
-    const pauses = (parse: Parse, text: string) => pausesOf(parse({ text, references: [], isNew: true }));
-    expect(pauses(parseAvro, JSON.stringify(record(fields)))).toBeGreaterThan(50);
-    expect(pauses(parseJsonSchema, JSON.stringify(object({ ...times(1000, () => TEXT) })))).toBeGreaterThan(20);
-    expect(pauses(parseProtobuf, times(100, (at) => `message M${at} {}`).join(''))).toBeGreaterThan(100);
+  test('comparisons take no exponential time', () => {
+    expect(json(doubling('anyOf')).problemsReading(json(doubling('anyOf')))).toEqual([]);
   });
 
-  test('comparisons take no exponential time, and end when their budget does', () => {
-    expect(runToEnd(json(doubling('anyOf')).problemsReading(json(doubling('anyOf')), new Budget()))).toEqual([]);
-    const wide = (first: number) => json({ anyOf: times(300, (at) => ({ const: first + at })) });
-    expect(() => runToEnd(wide(0).problemsReading(wide(1000), new Budget(10_000)))).toThrow(/too complex/);
-  });
-
-  test('values cannot make a validator or a decoder work without end', () => {
-    expect(() => json(doubling('allOf')).encode('1')).toThrow(/too complex/);
+  test('simple patterns do not backtrack, and decoding stops at its limit', () => {
     expect(() => json({ pattern: '^(a+)+$' }).encode(`"${'a'.repeat(100)}!"`)).toThrow(/must match/);
     const billionNulls = Buffer.from('80a8d6b90700', 'hex');
-    expect(() => avro({ type: 'array', items: 'null' }).decode(billionNulls, 1e6)).toThrow(/too complex/);
+    expect(() => avro({ type: 'array', items: 'null' }).decode(billionNulls, 1e6)).toThrow(
+      /more than 1000000 characters/,
+    );
+  });
+
+  test('encoding stops at its limit, which does not count the union branches that did not fit', () => {
+    const text = { name: 'text', type: 'string', default: 'x'.repeat(100) };
+    const branch = (name: string, type: string) => ({ type: 'record', name, fields: [text, { name: 'n', type }] });
+    const schema = avro([branch('A', 'boolean'), branch('B', 'string'), branch('C', 'int')]);
+    // The branch index, two bytes of length, the text, and n.
+    expect(schema.encode('{"n":1}', undefined, 104)).toHaveLength(104);
+    expect(() => schema.encode('{"n":1}', undefined, 103)).toThrow(ValueTooLargeError);
   });
 });

@@ -35,6 +35,35 @@ test('the unset fields of a Protobuf message are not expanded', async () => {
   ]);
 });
 
+test('defaults cannot expand a request beyond http.request.max.bytes', async () => {
+  await register('a', avro([{ name: 'text', type: 'string', default: 'x'.repeat(100_000) }]));
+  const records = times(1000, () => ({ value: '{}' }));
+  const { status, body } = await ask('POST /produce', { topic: 't', records, valueSchema: { id: 1 } });
+  // 4 MiB hold 41 of them.
+  expect([status, body.detail]).toEqual([413, expect.stringContaining('records[41].value')]);
+  expect((await produce('{}')).status).toBe(200);
+});
+
+test('errors do not repeat long input', async () => {
+  const { body } = await register('b', avro([{ name: 'f', type: 'x'.repeat(500_000) }]));
+  expect(body.message.length).toBeLessThan(5000);
+});
+
+test('values keep their order and schemas across batches', async () => {
+  const count = 1000;
+  await register('a', avro([{ name: 'n', type: 'int' }]));
+  const records = times(count, (n) => (n % 7 === 0 ? { value: null } : { value: `{"n":${n}}` }));
+  await ask('POST /produce', { topic: 't', records, valueSchema: { id: 1 } });
+  const { messages } = (await ask(`GET /consume?topic=t&decode=true&max=${count}`)).body;
+  expect(messages).toMatchObject(records);
+});
+
+test('the broker terminates a validation that would never end, and goes on', { timeout: 120_000 }, async () => {
+  await register('a', jsonSchema({ pattern: '^(?=a)(a+)+$' }));
+  expect((await produce(`"${'a'.repeat(100)}!"`)).body.detail).toContain('too complex');
+  expect((await produce('"aa"')).status).toBe(200);
+});
+
 test('aliases cannot multiply a long namespace', async () => {
   const aliases = times(20_000, (at) => `a${at}`);
   const schema = JSON.stringify({ type: 'fixed', size: 1, name: 'F', namespace: 'n'.repeat(990), aliases });

@@ -3,7 +3,9 @@
 import type { Cluster } from '../../client/cluster.ts';
 import type { ConsumedMessage, Message } from '../../client/messages.ts';
 import { SCHEMAS_TOPIC } from '../../config/system-topics.ts';
+import { silentLogger } from '../../platform/logging/logger.ts';
 import { Scheduler } from '../../platform/scheduler.ts';
+import { DefaultSandbox } from '../../platform/workers/default-sandbox.ts';
 import type { SchemaRegistry } from '../../schemas/registry.ts';
 import type { SchemaChoice } from '../../schemas/values.ts';
 import { type DecodedMessage, mayHaveSchema } from '../../schemas/wire.ts';
@@ -19,6 +21,10 @@ export interface SchemaFlags {
 
 /** The text that is decoded before it is printed, and the largest value. */
 const PIECE_BYTES = 8 * 1024 * 1024;
+/** For the messages of one produce call. */
+const MAX_ENCODED_BYTES = 16 * PIECE_BYTES;
+/** Values may be larger than on a broker, and nobody else is waiting. */
+const TASK_OPTIONS = { owner: 'cli', timeoutMs: 30_000 };
 
 export class Schemas {
   readonly #cluster: Cluster;
@@ -38,7 +44,7 @@ export class Schemas {
     const { decodeMessages } = await import('../../schemas/load.ts');
     const registry = await this.#loaded();
     for (let rest = messages; rest.length > 0; ) {
-      const decoded = await decodeMessages(registry, this.#cluster, rest, this.#scheduler.slices(), PIECE_BYTES);
+      const decoded = await decodeMessages(registry, this.#cluster, rest, TASK_OPTIONS, PIECE_BYTES);
       yield decoded;
       rest = rest.slice(decoded.length);
     }
@@ -54,16 +60,25 @@ export class Schemas {
       valueSchema: schema === undefined ? undefined : { ...choiceOf(schema), message },
     };
     const { SchemaValues } = await import('../../schemas/load.ts');
-    const values = await SchemaValues.read(await this.#loaded(), this.#cluster);
+    const values = await SchemaValues.read(await this.#loaded(), this.#cluster, TASK_OPTIONS);
     const encode = (messages: Message[], firstLine: number) =>
-      values.encodeAll(messages, choices, this.#scheduler.slices(), (at) => `line ${firstLine + at}: the `);
+      values.encodeAll(messages, choices, {
+        maxBytes: MAX_ENCODED_BYTES,
+        where: (at) => `line ${firstLine + at}: the `,
+      });
     await encode([], 1);
     return encode;
   }
 
   async #loaded(): Promise<SchemaRegistry> {
     const loaded = await import('../../schemas/load.ts');
-    this.#registry ??= new loaded.SchemaRegistry(this.#topic, this.#scheduler, PIECE_BYTES);
+    // Idle threads do not keep the process alive, so the sandbox needs no closing.
+    this.#registry ??= new loaded.SchemaRegistry(
+      this.#topic,
+      this.#scheduler,
+      new DefaultSandbox(silentLogger),
+      PIECE_BYTES,
+    );
     return this.#registry;
   }
 }

@@ -11,6 +11,7 @@ import type { Clock } from '../../platform/clock.ts';
 import type { Logger } from '../../platform/logging/logger.ts';
 import { systemRandom } from '../../platform/random.ts';
 import { SimulatedMachine } from '../../platform/simulation/simulated-machine.ts';
+import { DefaultSandbox } from '../../platform/workers/default-sandbox.ts';
 import { InlineExecutor } from '../../platform/workers/executor.ts';
 import type { EarlierTopics } from '../earlier-topics.ts';
 import { Faults } from '../faults.ts';
@@ -221,6 +222,7 @@ export class ClusterNode implements ClusterBroker {
       ...ports,
       clusterId,
       executor: new InlineExecutor(ports),
+      sandbox: new DefaultSandbox(logger),
       logger: logger.child({ broker: nodeId }),
       intercept: (intercepted) => inTurn([faults, this.faults, earlierTopics], intercepted),
       topics: [],

@@ -36,7 +36,7 @@ export function consumeRoutes(app: FastifyInstance, context: HttpContext): void 
       const memory = context.admitted(request);
       const ports = { client: context.clientOf(request), clock, slices: scheduler.slices(), memory };
       const opened = await openReader(request.query, ports);
-      const reader = request.query.decode ? decoding(opened, ports.client, context) : opened;
+      const reader = request.query.decode ? decoding(opened, request, context) : opened;
       const limits = { maxMessages, maxBytes: httpConsumeMaxBytes, maxWaitMs, turn: context.nextTurn(), signal };
       const { messages, searched }: Found =
         text === undefined ? { messages: await reader.read(limits) } : await search(reader, text, limits, ports);

@@ -39,13 +39,14 @@ export function produceRoutes(app: FastifyInstance, context: HttpContext): void 
     async (request, reply) => {
       const { body } = request;
       const { 'idempotency-key': key } = request.headers;
+      const messagesFor = (client: LocalClient) => encoded(messagesOf(body), body, client, request, context);
       if (key === undefined) {
         const client = context.clientOf(request);
-        const messages = await encoded(messagesOf(body), body, client, context);
+        const messages = await messagesFor(client);
         return send(reply, answerOf(await client.produce(body.topic, messages)));
       }
       return answerOnce(context, request, reply, key, (client, unfinished) =>
-        writeOnce(client, context, body, producers, unfinished),
+        writeOnce(client, body.topic, messagesFor, producers, unfinished),
       );
     },
   );
@@ -91,13 +92,13 @@ function answerOf(outcomes: readonly ProduceOutcome[]): KeptAnswer | KafkaError 
  */
 async function writeOnce(
   client: LocalClient,
-  context: HttpContext,
-  body: ProduceBody,
+  topic: string,
+  messagesFor: (client: LocalClient) => Promise<readonly Message[]>,
   producers: Producers,
   unfinished: UnfinishedProduce | undefined,
 ): Promise<Outcome<UnfinishedProduce>> {
   const { delivery, lent } = unfinished ?? {
-    delivery: await client.prepare(body.topic, await encoded(messagesOf(body), body, client, context)),
+    delivery: await client.prepare(topic, await messagesFor(client)),
     lent: await producers.lend(client),
   };
   const outcomes = await client.deliver(delivery, lent.producer);

@@ -91,7 +91,7 @@ export function streamRoutes(app: FastifyInstance, context: HttpContext): void {
       const from = request.headers['last-event-id'] || offset;
       const ports = { client: context.clientOf(request), clock };
       const reader = await TopicReader.open(ports, request.params.name, from, request.query);
-      const source = request.query.decode ? decoding(reader, ports.client, context) : reader;
+      const source = request.query.decode ? decoding(reader, request, context) : reader;
       const life = lifeOf(reply.raw, stopping);
       const read = async (maxWaitMs: number): Promise<ConsumedMessage[]> => {
         const messages = await source.read({

@@ -5,6 +5,7 @@ import type { Cluster } from '../../client/cluster.ts';
 import { checkedMetadata, checkedRuleSet } from '../../schemas/contracts.ts';
 import { RegistryError, unsupported } from '../../schemas/errors.ts';
 import { isObject, type JsonObject } from '../../schemas/json-objects.ts';
+import { sourceOf } from '../../schemas/parser.ts';
 import { LATEST } from '../../schemas/queries.ts';
 import type { SchemaRegistry, SchemaRequest } from '../../schemas/registry.ts';
 import { withoutAlias } from '../../schemas/settings.ts';
@@ -12,8 +13,10 @@ import { isGuid, isInteger, isReference, type SchemaVersion, shownContent } from
 import { type RegistryState, referredSubject } from '../../schemas/store/state.ts';
 import type { Decision } from '../../schemas/store/store.ts';
 import { qualified } from '../../schemas/subjects.ts';
+import { formatSchema } from '../../schemas/tasks.ts';
 import type { HttpContext } from '../context.ts';
 import { jsonText } from '../json-values.ts';
+import { holdingShare } from '../schema-messages.ts';
 import { listAsJson } from '../sliced-json.ts';
 
 type Request = FastifyRequest<{
@@ -60,7 +63,9 @@ export class Routes {
         handler: async (request, reply) => {
           const refused = UNSUPPORTED_QUERIES.find((name) => request.query[name]);
           if (refused !== undefined) throw unsupported(`The parameter ${refused}`);
-          const result = await answer(new Call(request, this.#context, this.#registry));
+          const result = await holdingShare(request, this.#context, async () =>
+            answer(new Call(request, this.#context, this.#registry)),
+          );
           if (result === undefined) return reply.status(204).send();
           // As bytes, or Fastify would add a charset to the type.
           const body = Array.isArray(result)
@@ -168,6 +173,7 @@ export class Call {
     const [id = -1, version = 0] = ['id', 'version'].map((name) => given(name, isInteger, 'an integer'));
     return {
       subject: this.scope,
+      owner: this.#context.poolClientOf(this.#request),
       schemaType: given('schemaType', isString, 'a string') || 'AVRO',
       schema: given('schema', isString, 'a string with the text of the schema') ?? '',
       references: (list ?? []).map((each) => ({ name: each.name, subject: each.subject, version: each.version })),
@@ -206,12 +212,10 @@ export class Call {
   }
 
   async #formatted(state: RegistryState, stored: SchemaVersion): Promise<string> {
-    const { parser } = this.registry;
     const format = this.query('format');
     if (format !== 'serialized' && format !== 'resolved') return stored.schema;
-    const parsed = await parser.stored(state, stored);
-    if (format === 'serialized') return parsed.serialized?.() ?? stored.schema;
-    return parsed.resolved ? parser.run(parsed.resolved(false)) : stored.schema;
+    const parser = this.registry.parser({ owner: this.#context.poolClientOf(this.#request) });
+    return (await parser.run(formatSchema, { source: sourceOf(state, stored), format })) ?? stored.schema;
   }
 }
 

@@ -2,12 +2,12 @@
 import { rulesOf } from '../../schemas/contracts.ts';
 import { deleteContext } from '../../schemas/deletions.ts';
 import { RegistryError } from '../../schemas/errors.ts';
-import { SCHEMA_TYPES } from '../../schemas/parser.ts';
 import { versionsWithId } from '../../schemas/queries.ts';
 import { aliasesBySubject } from '../../schemas/settings.ts';
 import type { SchemaVersion } from '../../schemas/store/records.ts';
 import type { RegistryState } from '../../schemas/store/state.ts';
 import { contextOf, DEFAULT_CONTEXT, prefixMatcher, splitSubject } from '../../schemas/subjects.ts';
+import { SCHEMA_TYPES } from '../../schemas/tasks.ts';
 import { type Call, PlainText, type Routes, shownVersion } from './call.ts';
 import { prefixOf } from './subjects.ts';
 

@@ -8,6 +8,7 @@ import { setMaxListeners } from 'node:events';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { Broker } from '../../broker/broker.ts';
+import { poolClient } from '../../collections/fair-pool.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import type { HttpEndpoint } from '../../config/listeners/http-listeners.ts';
 import { SystemTopics } from '../../config/system-topics.ts';
@@ -17,6 +18,7 @@ import { RepeatedWarnings } from '../../platform/logging/repeated-warnings.ts';
 import type { ListeningPort, Socket } from '../../platform/network/network.ts';
 import type { Tracing } from '../../platform/tracing.ts';
 import type { SchemaRegistry } from '../../schemas/registry.ts';
+import { principalName } from '../../security/principal.ts';
 import type { HttpContext } from '../context.ts';
 import { Idempotence } from '../idempotence.ts';
 import { HISTORY_REPORT, History } from '../observability/history.ts';
@@ -154,6 +156,8 @@ export class HttpServer {
       stopping: stopping.signal,
       open: metrics.open,
       loginOf: (request) => authentication.loginOf(request),
+      poolClientOf: (request) =>
+        poolClient(principalName(authentication.loginOf(request).principal), request.socket.remoteAddress ?? ''),
       clientOf: (request) => connections.clientOf(request.socket, authentication.loginOf(request).principal),
       newClientOf: (request) => connections.open(request.socket, authentication.loginOf(request).principal),
       outliving(request, serve) {
@@ -171,7 +175,7 @@ export class HttpServer {
       admitted: (request) => admitted.get(request)!,
       schemaRegistry() {
         registry ??= import('../../schemas/load.ts').then(
-          (loaded) => new loaded.SchemaRegistry(config.schemaRegistryTopic, broker.scheduler),
+          (loaded) => new loaded.SchemaRegistry(config.schemaRegistryTopic, broker.scheduler, broker.sandbox),
         );
         return registry;
       },

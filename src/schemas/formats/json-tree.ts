@@ -1,9 +1,6 @@
-/**
- * The JSON of schemas and values. `JSON.parse` would round numbers, move properties whose names are numbers, and could not pause.
- */
-import { runToEnd } from '../../platform/workers/executor.ts';
+/** The JSON of schemas and values. `JSON.parse` would round numbers, and move properties whose names are numbers. */
 import { invalidSchema, invalidValue } from '../errors.ts';
-import { Budget, MAX_STEPS, type Steps } from './format.ts';
+import { checkDepth } from './format.ts';
 
 export class JsonNumber {
   /** As it was written. */
@@ -30,14 +27,11 @@ const LITERALS = new Map([
 export function parseValue(text: string): JsonTree {
   // Stricter than `parseJson`, and its errors do not speak of a schema.
   JSON.parse(text);
-  const refuse = (key: string): never => {
-    throw invalidValue(`the property ${key} is repeated`);
-  };
-  return runToEnd(parseJson(text, new Budget(MAX_STEPS, invalidValue), refuse));
+  return parseJson(text, true);
 }
 
-/** @param onRepeated is called for a property that an object already has, whose last value wins */
-export function* parseJson(text: string, budget: Budget, onRepeated?: (key: string) => void): Steps<JsonTree> {
+/** @param isValue refuses a repeated property; in a schema, its last value wins */
+export function parseJson(text: string, isValue = false): JsonTree {
   let at = 0;
   let start = 0;
   const fail = () =>
@@ -58,8 +52,8 @@ export function* parseJson(text: string, budget: Budget, onRepeated?: (key: stri
     }
     throw fail();
   };
-  function* value(first: string, depth: number): Steps<JsonTree> {
-    if (budget.spend(1, depth)) yield;
+  function value(first: string, depth: number): JsonTree {
+    checkDepth(depth, isValue ? invalidValue : invalidSchema);
     if (first !== '[' && first !== '{') {
       const literal = LITERALS.get(first);
       if (literal !== undefined) return literal;
@@ -69,35 +63,34 @@ export function* parseJson(text: string, budget: Budget, onRepeated?: (key: stri
     let token = next();
     if (token === end) return parts;
     for (; ; token = next()) {
-      if (Array.isArray(parts)) parts.push(yield* value(token, depth + 1));
+      if (Array.isArray(parts)) parts.push(value(token, depth + 1));
       else {
         const key = string(token);
         if (next() !== ':') throw fail();
-        if (parts.has(key)) onRepeated?.(key);
-        parts.set(key, yield* value(next(), depth + 1));
+        if (isValue && parts.has(key)) throw invalidValue(`the property ${key} is repeated`);
+        parts.set(key, value(next(), depth + 1));
       }
       token = next();
       if (token === end) return parts;
       if (token !== ',') throw fail();
     }
   }
-  const tree = yield* value(next(), 0);
+  const tree = value(next(), 0);
   if (next() !== '' || at < text.length) throw fail();
   return tree;
 }
 
 /** Without white space. */
-export function* printJson(tree: JsonTree, budget: Budget, isSorted = false): Steps<string> {
-  if (budget.spend()) yield;
+export function printJson(tree: JsonTree, isSorted = false): string {
   if (tree instanceof JsonNumber) return tree.text;
   if (tree === null || typeof tree !== 'object') return JSON.stringify(tree);
   const parts: string[] = [];
   if (Array.isArray(tree)) {
-    for (const each of tree) parts.push(yield* printJson(each, budget, isSorted));
+    for (const each of tree) parts.push(printJson(each, isSorted));
     return `[${parts.join()}]`;
   }
   for (const key of isSorted ? [...tree.keys()].sort() : tree.keys()) {
-    parts.push(`${JSON.stringify(key)}:${yield* printJson(tree.get(key) ?? null, budget, isSorted)}`);
+    parts.push(`${JSON.stringify(key)}:${printJson(tree.get(key) ?? null, isSorted)}`);
   }
   return `{${parts.join()}}`;
 }

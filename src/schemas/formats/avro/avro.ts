@@ -1,5 +1,5 @@
 import { invalidSchema } from '../../errors.ts';
-import { Budget, type Incompatibility, type ParsedSchema, type Source, type Steps } from '../format.ts';
+import type { Incompatibility, ParsedSchema, Source } from '../format.ts';
 import { parseJson, parseValue, printJson } from '../json-tree.ts';
 import { CanonicalWriter } from './canonical.ts';
 import { avroProblems } from './compatibility.ts';
@@ -8,27 +8,27 @@ import { encodeAvro } from './encode.ts';
 import { decimalText, scaleOf } from './logical.ts';
 import { type AvroType, type NamedType, TypeReader } from './types.ts';
 
-export function* parseAvro({ text, references, isNew, tolerated }: Source): Steps<ParsedSchema> {
-  const budget = new Budget();
-  const reader = new TypeReader(budget);
+export function parseAvro({ text, references, isNew, tolerated }: Source): ParsedSchema {
+  const reader = new TypeReader();
   // The same schema may be referenced under several names.
   for (const each of new Set(references.map((reference) => reference.text))) {
-    yield* reader.read(yield* parseJson(each, budget));
+    reader.read(parseJson(each));
   }
   const referenced = [...reader.named.values()];
-  const type = yield* reader.read(yield* parseJson(text, budget));
+  const type = reader.read(parseJson(text));
   const schema = new AvroSchema(type, [...reader.named.values()].slice(referenced.length), {
-    text: yield* canonical(type, referenced, false),
-    identity: yield* canonical(type, referenced, true),
+    text: canonical(type, referenced, false),
+    identity: canonical(type, referenced, true),
   });
-  const flaw = isNew ? (yield* schema.flaws()).find((each) => tolerated?.has(each) !== true) : undefined;
+  const flaws = isNew ? schema.flaws() : [];
+  const allowed = new Set(flaws.length > 0 ? tolerated?.() : []);
+  const flaw = flaws.find((each) => !allowed.has(each));
   if (flaw !== undefined) throw invalidSchema(`${flaw}; the setting validateNewSchemas=false allows this`);
   return schema;
 }
 
-function* canonical(type: AvroType, referenced: readonly NamedType[], isNormalized: boolean): Steps<string> {
-  const budget = new Budget();
-  return yield* printJson(yield* new CanonicalWriter(referenced, budget, isNormalized).write(type), budget);
+function canonical(type: AvroType, referenced: readonly NamedType[], isNormalized: boolean): string {
+  return printJson(new CanonicalWriter(referenced, isNormalized).write(type));
 }
 
 class AvroSchema implements ParsedSchema {
@@ -45,26 +45,25 @@ class AvroSchema implements ParsedSchema {
     this.#own = own;
   }
 
-  *normalized() {
-    yield;
+  normalized() {
     return { text: this.identity, identity: this.identity };
   }
 
-  resolved(isNormalized: boolean): Steps<string> {
+  resolved(isNormalized: boolean): string {
     return canonical(this.#type, [], isNormalized);
   }
 
-  flaws(): Steps<string[]> {
-    return new TypeReader(new Budget()).flawsOf(this.#own);
+  flaws(): string[] {
+    return new TypeReader().flawsOf(this.#own);
   }
 
   fieldNames(): string[] {
     return this.#type.kind === 'record' ? [...this.#type.fields.keys()] : [];
   }
 
-  problemsReading(writer: ParsedSchema, budget: Budget): Steps<Incompatibility[]> {
+  problemsReading(writer: ParsedSchema): Incompatibility[] {
     if (!(writer instanceof AvroSchema)) throw new TypeError('the schemas have different formats');
-    return avroProblems(this.#type, writer.#type, budget);
+    return avroProblems(this.#type, writer.#type);
   }
 
   decode(bytes: Buffer, maxLength: number): string {
@@ -74,8 +73,8 @@ class AvroSchema implements ParsedSchema {
     return JSON.stringify(scale === undefined ? bytes.toString('base64') : decimalText(this.#type, bytes, scale));
   }
 
-  encode(text: string): Buffer {
-    const bytes = encodeAvro(this.#type, parseValue(text));
+  encode(text: string, _message?: string, maxBytes = Number.POSITIVE_INFINITY): Buffer {
+    const bytes = encodeAvro(this.#type, parseValue(text), maxBytes);
     return this.#type.kind === 'bytes' ? bytes.subarray(bytes.findIndex((byte) => byte < 0x80) + 1) : bytes;
   }
 }

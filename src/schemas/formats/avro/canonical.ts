@@ -1,5 +1,4 @@
 /** Writes a schema as `Schema.toString` of Avro's Java library does. Confluent's registry stores this text. */
-import type { Budget, Steps } from '../format.ts';
 import type { JsonMap, JsonTree } from '../json-tree.ts';
 import type { AvroType, Field, NamedType } from './types.ts';
 
@@ -9,34 +8,31 @@ const OF_FIELDS = ['name', 'type', 'doc', 'default', 'order', 'aliases'];
 
 export class CanonicalWriter {
   readonly #written: Set<NamedType>;
-  readonly #budget: Budget;
   readonly #isNormalized: boolean;
 
   /**
    * @param referenced types that are written by name
    * @param isNormalized whether to sort aliases, custom properties, and the keys in their values and in defaults
    */
-  constructor(referenced: Iterable<NamedType>, budget: Budget, isNormalized: boolean) {
+  constructor(referenced: Iterable<NamedType>, isNormalized: boolean) {
     this.#written = new Set(referenced);
-    this.#budget = budget;
     this.#isNormalized = isNormalized;
   }
 
-  *write(type: AvroType, namespace = ''): Steps<JsonTree> {
-    if (this.#budget.spend(2)) yield;
-    if ('fullName' in type) return yield* this.#named(type, namespace);
+  write(type: AvroType, namespace = ''): JsonTree {
+    if ('fullName' in type) return this.#named(type, namespace);
     if (type.kind === 'union') {
       const branches: JsonTree[] = [];
-      for (const branch of type.branches) branches.push(yield* this.write(branch, namespace));
+      for (const branch of type.branches) branches.push(this.write(branch, namespace));
       return branches;
     }
     const out: JsonMap = new Map([['type', type.kind]]);
-    if ('items' in type) out.set(type.kind === 'map' ? 'values' : 'items', yield* this.write(type.items, namespace));
-    yield* this.#addCustom(out, type.json, OF_TYPES);
+    if ('items' in type) out.set(type.kind === 'map' ? 'values' : 'items', this.write(type.items, namespace));
+    this.#addCustom(out, type.json, OF_TYPES);
     return out.size === 1 ? type.kind : out;
   }
 
-  *#named(type: NamedType, outer: string): Steps<JsonTree> {
+  #named(type: NamedType, outer: string): JsonTree {
     const { name, namespace, fullName, json } = type;
     if (this.#written.has(type)) return namespace === outer ? name : fullName;
     this.#written.add(type);
@@ -47,29 +43,29 @@ export class CanonicalWriter {
     if (typeof json.get('doc') === 'string') copy(out, json, 'doc');
     if (type.kind === 'record') {
       const fields: JsonTree[] = [];
-      for (const field of type.fields.values()) fields.push(yield* this.#field(field, namespace));
+      for (const field of type.fields.values()) fields.push(this.#field(field, namespace));
       out.set('fields', fields);
     } else if (type.kind === 'fixed') copy(out, json, 'size');
     else {
       copy(out, json, 'symbols');
       if (typeof json.get('default') === 'string') copy(out, json, 'default');
     }
-    yield* this.#addCustom(out, json, type.kind === 'enum' ? OF_ENUMS : OF_TYPES);
+    this.#addCustom(out, json, type.kind === 'enum' ? OF_ENUMS : OF_TYPES);
     const isNear = (alias: string): boolean => alias === `${namespace}.${alias.split('.').at(-1)}`;
     const aliases = [...type.aliases].map((alias) => (isNear(alias) ? alias.slice(namespace.length + 1) : alias));
     this.#addAliases(out, aliases);
     return out;
   }
 
-  *#field({ name, type, aliases, json }: Field, namespace: string): Steps<JsonTree> {
+  #field({ name, type, aliases, json }: Field, namespace: string): JsonTree {
     const out: JsonMap = new Map([['name', name]]);
-    out.set('type', yield* this.write(type, namespace));
+    out.set('type', this.write(type, namespace));
     if (typeof json.get('doc') === 'string') copy(out, json, 'doc');
-    yield* this.#addValue(out, json, 'default');
+    this.#addValue(out, json, 'default');
     const order = String(json.get('order') ?? 'ascending').toLowerCase();
     if (order !== 'ascending') out.set('order', order);
     this.#addAliases(out, aliases);
-    yield* this.#addCustom(out, json, OF_FIELDS);
+    this.#addCustom(out, json, OF_FIELDS);
     return out;
   }
 
@@ -77,28 +73,27 @@ export class CanonicalWriter {
     if (aliases.length > 0) out.set('aliases', this.#isNormalized ? aliases.toSorted() : [...aliases]);
   }
 
-  *#addCustom(out: JsonMap, json: JsonMap, reserved: readonly string[]): Steps<void> {
+  #addCustom(out: JsonMap, json: JsonMap, reserved: readonly string[]): void {
     const keys = [...json.keys()].filter((key) => !reserved.includes(key));
     const logical = json.get('logicalType') === 'decimal' ? ['logicalType', 'precision', 'scale'] : ['logicalType'];
     // A key that is added again keeps its first position.
-    for (const key of this.#isNormalized ? [...logical, ...keys.sort()] : keys) yield* this.#addValue(out, json, key);
+    for (const key of this.#isNormalized ? [...logical, ...keys.sort()] : keys) this.#addValue(out, json, key);
   }
 
-  *#addValue(out: JsonMap, json: JsonMap, key: string): Steps<void> {
+  #addValue(out: JsonMap, json: JsonMap, key: string): void {
     const value = json.get(key);
-    if (value !== undefined) out.set(key, this.#isNormalized ? yield* this.#sorted(value) : value);
+    if (value !== undefined) out.set(key, this.#isNormalized ? this.#sorted(value) : value);
   }
 
-  *#sorted(tree: JsonTree): Steps<JsonTree> {
-    if (this.#budget.spend()) yield;
+  #sorted(tree: JsonTree): JsonTree {
     if (Array.isArray(tree)) {
       const items: JsonTree[] = [];
-      for (const each of tree) items.push(yield* this.#sorted(each));
+      for (const each of tree) items.push(this.#sorted(each));
       return items;
     }
     if (!(tree instanceof Map)) return tree;
     const out: JsonMap = new Map();
-    for (const key of [...tree.keys()].sort()) yield* this.#addValue(out, tree, key);
+    for (const key of [...tree.keys()].sort()) this.#addValue(out, tree, key);
     return out;
   }
 }

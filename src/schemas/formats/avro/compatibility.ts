@@ -1,5 +1,5 @@
 /** Avro's rules of schema resolution, with the verdicts of `SchemaCompatibility` in its Java library. */
-import { type Budget, Comparison, type Incompatibility, type Steps } from '../format.ts';
+import { Comparison, type Incompatibility } from '../format.ts';
 import { type AvroType, branchName, type EnumType, type NamedType, type RecordType } from './types.ts';
 
 type Types = Comparison<AvroType>;
@@ -13,22 +13,21 @@ const PROMOTED: Readonly<Partial<Record<AvroType['kind'], readonly string[]>>> =
   string: ['bytes'],
 };
 
-export function avroProblems(reader: AvroType, writer: AvroType, budget: Budget): Steps<Incompatibility[]> {
-  const types: Types = new Comparison(budget, (...pair) => compare(types, ...pair));
+export function avroProblems(reader: AvroType, writer: AvroType): Incompatibility[] {
+  const types: Types = new Comparison((...pair) => compare(types, ...pair));
   return types.of(reader, writer);
 }
 
-function* compare(types: Types, reader: AvroType, writer: AvroType): Steps<Incompatibility[]> {
+function compare(types: Types, reader: AvroType, writer: AvroType): Incompatibility[] {
   if (writer.kind === 'union') {
     const problems: Incompatibility[] = [];
-    for (const [at, branch] of writer.branches.entries()) problems.push(...(yield* types.of(reader, branch, `/${at}`)));
+    for (const [at, branch] of writer.branches.entries()) problems.push(...types.of(reader, branch, `/${at}`));
     return problems;
   }
   if (reader.kind === 'union') {
     for (const branch of reader.branches) {
-      if (types.budget.spend()) yield;
       if ('fullName' in branch && !('fullName' in writer && hasName(branch, writer))) continue;
-      if (yield* types.fits(branch, writer)) return [];
+      if (types.fits(branch, writer)) return [];
     }
     return [
       problem('MISSING_UNION_BRANCH', '', `No type of the union in {reader} reads ${branchName(writer)} of {writer}`),
@@ -39,15 +38,15 @@ function* compare(types: Types, reader: AvroType, writer: AvroType): Steps<Incom
     return [problem('TYPE_MISMATCH', '', `The type is ${reader.kind} in {reader} and ${writer.kind} in {writer}`)];
   }
   if ('items' in reader && 'items' in writer) {
-    return yield* types.of(reader.items, writer.items, reader.kind === 'map' ? '/values' : '/items');
+    return types.of(reader.items, writer.items, reader.kind === 'map' ? '/values' : '/items');
   }
   if (!('fullName' in reader && 'fullName' in writer)) return [];
   if (!hasName(reader, writer)) {
     const why = `The name is ${reader.fullName} in {reader} and ${writer.fullName} in {writer}, and there is no alias`;
     return [problem('NAME_MISMATCH', '/name', why)];
   }
-  if (reader.kind === 'record' && writer.kind === 'record') return yield* compareFields(types, reader, writer);
-  if (reader.kind === 'enum' && writer.kind === 'enum') return compareSymbols(types.budget, reader, writer);
+  if (reader.kind === 'record' && writer.kind === 'record') return compareFields(types, reader, writer);
+  if (reader.kind === 'enum' && writer.kind === 'enum') return compareSymbols(reader, writer);
   if (reader.kind !== 'fixed' || writer.kind !== 'fixed' || reader.size === writer.size) return [];
   return [
     problem('FIXED_SIZE_MISMATCH', '/size', `The size is ${reader.size} in {reader} and ${writer.size} in {writer}`),
@@ -58,23 +57,21 @@ function hasName(reader: NamedType, writer: NamedType): boolean {
   return reader.name === writer.name || reader.aliases.has(writer.fullName);
 }
 
-function compareSymbols(budget: Budget, reader: EnumType, writer: EnumType): Incompatibility[] {
-  budget.spend(writer.symbols.length);
+function compareSymbols(reader: EnumType, writer: EnumType): Incompatibility[] {
   const missing = writer.symbols.filter((symbol) => !reader.indexes.has(symbol));
   if (missing.length === 0 || typeof reader.json.get('default') === 'string') return [];
   const why = `The enum in {reader} has no default, and lacks ${missing.slice(0, 10).join(', ')} of {writer}`;
   return [problem('MISSING_ENUM_SYMBOLS', '/symbols', why)];
 }
 
-function* compareFields(types: Types, reader: RecordType, writer: RecordType): Steps<Incompatibility[]> {
+function compareFields(types: Types, reader: RecordType, writer: RecordType): Incompatibility[] {
   const problems: Incompatibility[] = [];
   for (const [at, { name, aliases, type, json }] of [...reader.fields.values()].entries()) {
-    if (types.budget.spend(1 + aliases.length)) yield;
     const [written, second] = [...new Set([name, ...aliases])].flatMap((each) => writer.fields.get(each) ?? []);
     if (second !== undefined) {
       const why = `The field ${name} of {reader} and its aliases match several fields of {writer}`;
       problems.push(problem('NAME_MISMATCH', `/fields/${at}`, why));
-    } else if (written !== undefined) problems.push(...(yield* types.of(type, written.type, `/fields/${at}/type`)));
+    } else if (written !== undefined) problems.push(...types.of(type, written.type, `/fields/${at}/type`));
     else if (!json.has('default')) {
       const why = `The field ${name} of {reader} has no default value and is missing in {writer}`;
       problems.push(problem('READER_FIELD_MISSING_DEFAULT_VALUE', `/fields/${at}`, why));

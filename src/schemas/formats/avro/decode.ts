@@ -3,7 +3,7 @@
  * unless that is ambiguous, bytes are base64, and integers that JSON's numbers cannot hold are strings.
  */
 import { invalidValue } from '../../errors.ts';
-import { Budget } from '../format.ts';
+import { checkDepth, TextLimit } from '../format.ts';
 import { JsonNumber } from '../json-tree.ts';
 import { exactText, floatText } from '../scalars.ts';
 import { fits } from './encode.ts';
@@ -14,7 +14,7 @@ import { branchesOf } from './unions.ts';
 const FIRST_KEY = /^\{("[^"\\]*(?:\\.[^"\\]*)*")/;
 
 export function decodeAvro(type: AvroType, bytes: Buffer, maxLength: number): string {
-  const decoder = new Decoder(bytes, new Budget(maxLength, invalidValue));
+  const decoder = new Decoder(bytes, new TextLimit(maxLength));
   const text = decoder.value(type, 0);
   if (!decoder.isAtEnd) throw invalidValue('there are bytes after the value');
   return text;
@@ -22,13 +22,13 @@ export function decodeAvro(type: AvroType, bytes: Buffer, maxLength: number): st
 
 class Decoder {
   readonly #bytes: Buffer;
-  /** Counts characters. A few bytes can stand for billions of nulls. */
-  readonly #budget: Budget;
+  /** A few bytes can stand for billions of nulls. */
+  readonly #limit: TextLimit;
   #at = 0;
 
-  constructor(bytes: Buffer, budget: Budget) {
+  constructor(bytes: Buffer, limit: TextLimit) {
     this.#bytes = bytes;
-    this.#budget = budget;
+    this.#limit = limit;
   }
 
   get isAtEnd(): boolean {
@@ -36,7 +36,8 @@ class Decoder {
   }
 
   value(type: AvroType, depth: number): string {
-    this.#budget.spend(4, depth);
+    checkDepth(depth, invalidValue);
+    this.#limit.add(4);
     switch (type.kind) {
       case 'null':
         return 'null';
@@ -101,7 +102,7 @@ class Decoder {
       const rival = types[index]!;
       if (rival === type) break;
       if (rival.kind === 'null') continue;
-      if (fits(rival, text.startsWith('"') ? JSON.parse(text) : new JsonNumber(text), this.#budget)) return true;
+      if (fits(rival, text.startsWith('"') ? JSON.parse(text) : new JsonNumber(text))) return true;
     }
     return false;
   }
@@ -111,7 +112,7 @@ class Decoder {
   }
 
   #text(text: string): string {
-    this.#budget.spend(text.length);
+    this.#limit.add(text.length);
     return JSON.stringify(text);
   }
 
@@ -120,7 +121,7 @@ class Decoder {
     for (let count = Number(this.#long()); count !== 0; count = Number(this.#long())) {
       // A negative count is followed by the block's size.
       if (count < 0) this.#long();
-      this.#budget.spend(Math.abs(count));
+      this.#limit.add(Math.abs(count));
       for (let left = Math.abs(count); left > 0; left--) parts.push(item());
     }
     return parts;

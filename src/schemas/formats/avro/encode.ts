@@ -3,15 +3,13 @@
  * can be named as in Avro's JSON encoding: `{"long": 5}`.
  */
 import { invalidValue } from '../../errors.ts';
-import { Budget } from '../format.ts';
+import { checkDepth, ValueTooLargeError } from '../format.ts';
 import { JsonNumber, type JsonTree } from '../json-tree.ts';
 import { exactFloat, exactInteger, type FloatKind, floatAdvice, isNonFinite, WELL_FORMED } from '../scalars.ts';
 import { decimalOf, scaleOf, timeAdvice, timeOf } from './logical.ts';
 import { type AvroType, branchName, type RecordType } from './types.ts';
 import { branchesOf } from './unions.ts';
 
-const MAX_STEPS = 200_000;
-const BYTES_PER_STEP = 64;
 const MAX_LISTED = 20;
 
 /** Where a value does not fit, and why. Returned, not thrown, since unions try their types in turn. */
@@ -21,29 +19,34 @@ interface Misfit {
   readonly why: () => string;
 }
 
-export function encodeAvro(type: AvroType, value: JsonTree): Buffer {
-  const encoder = new Encoder(new Budget(MAX_STEPS, invalidValue));
+export function encodeAvro(type: AvroType, value: JsonTree, maxBytes: number): Buffer {
+  const encoder = new Encoder(maxBytes);
   const misfit = encoder.write(type, value, 0, false);
   if (misfit !== null) throw invalidValue(`${misfit.path.replace(/^\./, '') || 'the value'} ${misfit.why()}`);
-  return Buffer.concat(encoder.parts);
+  return encoder.bytes;
 }
 
-export function fits(type: AvroType, value: JsonTree, budget: Budget): boolean {
-  return new Encoder(budget).write(type, value, 0, false) === null;
+/** For scalars, which have no defaults that could expand. */
+export function fits(type: AvroType, value: JsonTree): boolean {
+  return new Encoder(Number.POSITIVE_INFINITY).write(type, value, 0, false) === null;
 }
 
 class Encoder {
-  readonly parts: Uint8Array[] = [];
-  readonly #budget: Budget;
+  readonly #maxBytes: number;
+  #buffer = Buffer.allocUnsafe(256);
+  #length = 0;
 
-  constructor(budget: Budget) {
-    this.#budget = budget;
+  constructor(maxBytes: number) {
+    this.#maxBytes = maxBytes;
+  }
+
+  get bytes(): Buffer {
+    return this.#buffer.subarray(0, this.#length);
   }
 
   /** @param isDefault the value is from the schema, where each character of bytes is one byte, and floats are rounded */
   write(type: AvroType, value: JsonTree, depth: number, isDefault: boolean): Misfit | null {
-    const text = value instanceof JsonNumber ? value.text : value;
-    this.#budget.spend(1 + (typeof text === 'string' ? text.length / BYTES_PER_STEP : 0), depth);
+    checkDepth(depth, invalidValue);
     switch (type.kind) {
       case 'null':
         return value === null ? null : mustBe('null');
@@ -129,13 +132,13 @@ class Encoder {
   }
 
   #union(types: readonly AvroType[], value: JsonTree, depth: number, isDefault: boolean): Misfit | null {
-    const start = this.parts.length;
     const misfits: Misfit[] = [];
     const attempt = (index: number, inner = value): boolean => {
+      const start = this.#length;
       this.#long(index);
       const misfit = this.write(types[index]!, inner, depth, isDefault);
       if (misfit === null) return true;
-      this.parts.length = start;
+      this.#length = start;
       if (types[index]!.kind !== 'null') misfits.push(misfit);
       return false;
     };
@@ -147,12 +150,13 @@ class Encoder {
       const [name = ''] = value.size === 1 ? value.keys() : [];
       const named = indexes.get(name);
       if (named !== undefined && attempt(named, value.get(name))) return null;
-      const fitting = objects.flatMap((index) => (attempt(index) ? { index, parts: this.parts.splice(start) } : []));
-      if (fitting.length > 1) {
-        const [first, second] = fitting.map(({ index }) => branchName(types[index]!));
+      const fitting = objects.find((index) => attempt(index));
+      const rival = fitting === undefined ? undefined : objects.find((index) => index > fitting && attempt(index));
+      if (fitting !== undefined && rival !== undefined) {
+        const [first, second] = [fitting, rival].map((index) => branchName(types[index]!));
         return { path: '', why: () => `fits both ${first} and ${second}; name its type, as in {"${second}": …}` };
       }
-      if (fitting[0] !== undefined) return this.#add(Buffer.concat(fitting[0].parts));
+      if (fitting !== undefined) return null;
       if (named !== undefined) return misfits[0] ?? mustBe('null');
     } else if (others.some((index) => attempt(index))) return null;
     if (misfits.length === 1) return misfits[0]!;
@@ -162,7 +166,6 @@ class Encoder {
 
   #record({ fields, name }: RecordType, value: JsonTree, depth: number, isDefault: boolean): Misfit | null {
     if (!(value instanceof Map)) return mustBe('an object');
-    this.#budget.spend(value.size);
     const unknown = isDefault ? undefined : [...value.keys()].find((key) => !fields.has(key));
     if (unknown !== undefined) return { path: `.${unknown}`, why: () => `is not a field of ${name}` };
     for (const field of fields.values()) {
@@ -185,13 +188,16 @@ class Encoder {
   }
 
   #sized(bytes: Buffer): null {
-    this.#budget.spend(bytes.length / BYTES_PER_STEP);
     this.#long(bytes.length);
     return this.#add(bytes);
   }
 
   #add(bytes: Uint8Array): null {
-    this.parts.push(bytes);
+    const end = this.#length + bytes.length;
+    if (end > this.#maxBytes) throw new ValueTooLargeError(`its encoding has more than ${this.#maxBytes} bytes`);
+    if (end > this.#buffer.length) this.#buffer = Buffer.concat([this.bytes], Math.min(2 * end, this.#maxBytes));
+    this.#buffer.set(bytes, this.#length);
+    this.#length = end;
     return null;
   }
 }

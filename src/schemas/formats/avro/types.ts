@@ -1,6 +1,6 @@
 /** Reads Avro schemas as Avro's Java library does (https://avro.apache.org/docs/1.12.0/specification/). */
 import { invalidSchema } from '../../errors.ts';
-import type { Budget, Steps } from '../format.ts';
+import { checkDepth } from '../format.ts';
 import { isStrings, type JsonMap, JsonNumber, type JsonTree, numberOf } from '../json-tree.ts';
 
 const PRIMITIVES = ['null', 'boolean', 'int', 'long', 'float', 'double', 'bytes', 'string'] as const;
@@ -40,6 +40,7 @@ export type AvroType =
 const NAME = /^[\p{L}_][\p{L}\p{Nd}_]*$/u;
 /** Names are repeated wherever a type is used. */
 const MAX_NAME_LENGTH = 1000;
+const MAX_ALIASES_LENGTH = 2_000_000;
 const NO_JSON: JsonMap = new Map();
 
 /** The name of a type within a union. */
@@ -50,40 +51,33 @@ export function branchName(type: AvroType): string {
 export class TypeReader {
   /** By full name. */
   readonly named = new Map<string, NamedType>();
-  readonly #budget: Budget;
-
-  constructor(budget: Budget) {
-    this.#budget = budget;
-  }
 
   /** Reads a whole schema. It may use the named types of earlier ones. */
-  read(tree: JsonTree): Steps<AvroType> {
+  read(tree: JsonTree): AvroType {
     return this.#type(tree, '');
   }
 
   /** The invalid names and defaults of types. They do not keep data from being read. */
-  *flawsOf(types: Iterable<NamedType>): Steps<string[]> {
+  flawsOf(types: Iterable<NamedType>): string[] {
     const flaws: string[] = [];
     for (const each of types) {
       const fields = each.kind === 'record' ? [...each.fields.values()] : [];
       for (const name of [each.name, ...(each.kind === 'enum' ? each.symbols : fields.map((field) => field.name))]) {
-        if (this.#budget.spend()) yield;
         if (NAME.test(name)) continue;
         flaws.push(`"${name}" is not a name: it must have only letters, digits and _, and no digit first`);
       }
       for (const { name, type, json } of fields) {
         const given = json.get('default');
-        if (given === undefined || (yield* this.#isValue(given, type, 0))) continue;
+        if (given === undefined || this.#isValue(given, type, 0)) continue;
         flaws.push(`the default of the field ${name} in ${each.fullName} is not of the field's type`);
       }
     }
     return flaws;
   }
 
-  *#type(tree: JsonTree | undefined, namespace: string): Steps<AvroType> {
-    if (this.#budget.spend(4)) yield;
+  #type(tree: JsonTree | undefined, namespace: string): AvroType {
     if (typeof tree === 'string') return this.#byName(tree, NO_JSON, namespace);
-    if (Array.isArray(tree)) return yield* this.#union(tree, namespace);
+    if (Array.isArray(tree)) return this.#union(tree, namespace);
     const kind = tree instanceof Map ? tree.get('type') : undefined;
     if (!(tree instanceof Map) || typeof kind !== 'string') {
       throw invalidSchema('a type must be a name, a list of types, or an object with the name of a "type"');
@@ -91,9 +85,9 @@ export class TypeReader {
     switch (kind) {
       case 'record':
       case 'error':
-        return yield* this.#record(tree, namespace);
+        return this.#record(tree, namespace);
       case 'enum':
-        return yield* this.#enum(tree, namespace);
+        return this.#enum(tree, namespace);
       case 'fixed': {
         const size = numberOf(tree.get('size')) ?? -1;
         if (size < 0 || size !== (size | 0)) throw invalidSchema('a fixed type needs a "size" in bytes');
@@ -103,7 +97,7 @@ export class TypeReader {
       case 'map': {
         const key = kind === 'map' ? 'values' : 'items';
         if (!tree.has(key)) throw invalidSchema(`the type ${kind} needs "${key}"`);
-        return { kind, json: tree, items: yield* this.#type(tree.get(key), namespace) };
+        return { kind, json: tree, items: this.#type(tree.get(key), namespace) };
       }
       default:
         return this.#byName(kind, tree, namespace);
@@ -118,10 +112,10 @@ export class TypeReader {
     return type;
   }
 
-  *#union(trees: readonly JsonTree[], namespace: string): Steps<AvroType> {
+  #union(trees: readonly JsonTree[], namespace: string): AvroType {
     const branches = new Map<string, AvroType>();
     for (const tree of trees) {
-      const branch = yield* this.#type(tree, namespace);
+      const branch = this.#type(tree, namespace);
       if (branch.kind === 'union') throw invalidSchema('a union may not contain a union');
       if (branches.has(branchName(branch))) throw invalidSchema(`a union has ${branchName(branch)} twice`);
       branches.set(branchName(branch), branch);
@@ -129,7 +123,7 @@ export class TypeReader {
     return { kind: 'union', json: NO_JSON, branches: [...branches.values()] };
   }
 
-  *#record(json: JsonMap, outer: string): Steps<AvroType> {
+  #record(json: JsonMap, outer: string): AvroType {
     const record = this.#define<RecordType>({ kind: 'record', fields: new Map(), ...this.#name(json, outer) });
     const fields = json.get('fields');
     if (!Array.isArray(fields)) throw invalidSchema(`the record ${record.fullName} needs a list of "fields"`);
@@ -142,19 +136,18 @@ export class TypeReader {
       if (!/^(ascending|descending|ignore)$/i.test(String(field.get('order') ?? 'ignore'))) {
         throw invalidSchema(`the order of the field ${name} must be ascending, descending or ignore`);
       }
-      const type = yield* this.#type(field.get('type'), record.namespace);
+      const type = this.#type(field.get('type'), record.namespace);
       record.fields.set(name, { name, type, aliases: aliasesOf(field), json: field });
     }
     return record;
   }
 
-  *#enum(json: JsonMap, namespace: string): Steps<AvroType> {
+  #enum(json: JsonMap, namespace: string): AvroType {
     const named = this.#name(json, namespace);
     const symbols = json.get('symbols');
     if (!isStrings(symbols)) throw invalidSchema(`the enum ${named.fullName} needs a list of "symbols"`);
     const indexes = new Map<string, number>();
     for (const symbol of symbols) {
-      if (this.#budget.spend()) yield;
       if (indexes.has(symbol)) throw invalidSchema(`the enum ${named.fullName} has ${symbol} twice`);
       indexes.set(symbol, indexes.size);
     }
@@ -174,7 +167,9 @@ export class TypeReader {
     if (fullName.length > MAX_NAME_LENGTH) throw invalidSchema(`a name has more than ${MAX_NAME_LENGTH} characters`);
     const written = aliasesOf(json);
     // Each alias gets a copy of the namespace.
-    this.#budget.spend(written.length * namespace.length);
+    if (written.length * namespace.length > MAX_ALIASES_LENGTH) {
+      throw invalidSchema(`it is too complex: the aliases of ${given} have more than ${MAX_ALIASES_LENGTH} characters`);
+    }
     const aliases = new Set(written.map((alias) => fullNameOf(alias, namespace)));
     return { name: fullName.slice(dot + 1), namespace, fullName, aliases, json };
   }
@@ -187,8 +182,8 @@ export class TypeReader {
     return type;
   }
 
-  *#isValue(value: JsonTree | undefined, type: AvroType, depth: number): Steps<boolean> {
-    if (this.#budget.spend(1, depth)) yield;
+  #isValue(value: JsonTree | undefined, type: AvroType, depth: number): boolean {
+    checkDepth(depth);
     switch (type.kind) {
       case 'null':
         return value === null;
@@ -202,19 +197,19 @@ export class TypeReader {
       case 'double':
         return value instanceof JsonNumber || value === 'NaN' || (typeof value === 'string' && !Number.isNaN(+value));
       case 'union':
-        for (const branch of type.branches) if (yield* this.#isValue(value, branch, depth)) return true;
+        for (const branch of type.branches) if (this.#isValue(value, branch, depth)) return true;
         return false;
       case 'array':
       case 'map':
         if (!(Array.isArray(value) || value instanceof Map) || value instanceof Map !== (type.kind === 'map'))
           return false;
-        for (const each of value.values()) if (!(yield* this.#isValue(each, type.items, depth + 1))) return false;
+        for (const each of value.values()) if (!this.#isValue(each, type.items, depth + 1)) return false;
         return true;
       case 'record':
         if (!(value instanceof Map)) return false;
         for (const { name, json, type: ofField } of type.fields.values()) {
           const given = value.has(name) ? value.get(name) : json.get('default');
-          if (!(yield* this.#isValue(given, ofField, depth + 1))) return false;
+          if (!this.#isValue(given, ofField, depth + 1)) return false;
         }
         return true;
       default:

@@ -2,7 +2,7 @@
  * Whether a JSON Schema accepts all documents of another one. The exact answer is too expensive in general. These are the rules
  * that Confluent documents for its registry, with its names for the problems.
  */
-import { type Budget, Comparison, type Incompatibility, type Steps } from '../format.ts';
+import { Comparison, checkDepth, type Incompatibility } from '../format.ts';
 import { JsonNumber, type JsonTree, numberOf, printJson } from '../json-tree.ts';
 import { arrayProblems, objectProblems, problem } from './containers.ts';
 import type { Shape } from './shapes.ts';
@@ -16,23 +16,21 @@ const LIMITS: Readonly<Record<string, readonly string[]>> = {
   object: ['minProperties', 'maxProperties'],
 };
 
-export function jsonProblems(reader: Shape, writer: Shape, budget: Budget): Steps<Incompatibility[]> {
-  const pairs: Pairs = new Comparison(budget, (...pair) => compare(pairs, ...pair));
+export function jsonProblems(reader: Shape, writer: Shape): Incompatibility[] {
+  const pairs: Pairs = new Comparison((...pair) => compare(pairs, ...pair));
   return pairs.of(reader, writer, '#');
 }
 
-function* compare(pairs: Pairs, reader: Shape, writer: Shape): Steps<Incompatibility[]> {
+function compare(pairs: Pairs, reader: Shape, writer: Shape): Incompatibility[] {
   if (reader.kind === 'any' || writer.kind === 'never') return [];
-  if (reader.isCombination && writer.isCombination) return yield* combinationProblems(pairs, reader, writer);
-  if (reader.kind === writer.kind)
-    return [...limitProblems(reader, writer), ...(yield* ownProblems(pairs, reader, writer))];
+  if (reader.isCombination && writer.isCombination) return combinationProblems(pairs, reader, writer);
+  if (reader.kind === writer.kind) return [...limitProblems(reader, writer), ...ownProblems(pairs, reader, writer)];
   const [readerParts, writerParts] = [reader.parts, writer.parts];
-  if (pairs.budget.spend(readerParts.length + writerParts.length)) yield;
   if (reader.kind !== 'allOf' || readerParts.length === 1) {
-    for (const part of readerParts) if (yield* pairs.fits(part, writer)) return [];
+    for (const part of readerParts) if (pairs.fits(part, writer)) return [];
   }
   if (writer.kind === 'allOf' || writerParts.length === 1) {
-    for (const part of writerParts) if (yield* pairs.fits(reader, part)) return [];
+    for (const part of writerParts) if (pairs.fits(reader, part)) return [];
   }
   // Kafka Connect's converter once changed the type of its decimals.
   if ([reader, writer].every(({ json }) => json.get('connect.type') === 'bytes')) return [];
@@ -51,13 +49,13 @@ function limitProblems(reader: Shape, writer: Shape): Incompatibility[] {
 }
 
 /** Of two shapes of the same kind. */
-function* ownProblems(pairs: Pairs, reader: Shape, writer: Shape): Steps<Incompatibility[]> {
+function ownProblems(pairs: Pairs, reader: Shape, writer: Shape): Incompatibility[] {
   const both = (keyword: string) => [reader.json.get(keyword), writer.json.get(keyword)] as const;
   switch (reader.kind) {
     case 'object':
-      return yield* objectProblems(pairs, reader, writer);
+      return objectProblems(pairs, reader, writer);
     case 'array':
-      return yield* arrayProblems(pairs, reader, writer);
+      return arrayProblems(pairs, reader, writer);
     case 'number':
       if (reader.isInteger && !writer.isInteger) {
         return [problem('TYPE_NARROWED', '', 'The type is integer in {reader} and number in {writer}')];
@@ -71,15 +69,15 @@ function* ownProblems(pairs: Pairs, reader: Shape, writer: Shape): Steps<Incompa
     }
     case 'enum':
     case 'const': {
-      const values = yield* valuesOf(reader, pairs.budget);
-      const before = yield* valuesOf(writer, pairs.budget);
+      const values = valuesOf(reader);
+      const before = valuesOf(writer);
       if ([...before].every((each) => values.has(each))) return [];
       const type = [...values].every((each) => before.has(each)) ? 'ENUM_ARRAY_NARROWED' : 'ENUM_ARRAY_CHANGED';
       return [problem(type, `/${reader.kind}`, 'Values of {writer} are missing in {reader}')];
     }
     case 'not': {
       const [excluded, before] = both('not');
-      if (yield* pairs.fits(writer.inner(before), reader.inner(excluded))) return [];
+      if (pairs.fits(writer.inner(before), reader.inner(excluded))) return [];
       return [problem('NOT_TYPE_EXTENDED', '/not', 'More is excluded in {reader} than in {writer}')];
     }
     default:
@@ -96,19 +94,18 @@ function multipleProblems(step: number | undefined, before: number | undefined):
   return [problem(`MULTIPLE_OF_${change}`, '/multipleOf', why)];
 }
 
-function* valuesOf({ kind, json }: Shape, budget: Budget): Steps<Set<string>> {
+function valuesOf({ kind, json }: Shape): Set<string> {
   const given = json.get(kind) ?? null;
   const values = new Set<string>();
   for (const each of kind === 'enum' && Array.isArray(given) ? given : Array<JsonTree>(1).fill(given)) {
-    if (budget.spend()) yield;
-    values.add(each instanceof JsonNumber ? String(Number(each.text)) : yield* printJson(each, budget, true));
+    values.add(each instanceof JsonNumber ? String(Number(each.text)) : printJson(each, true));
   }
   return values;
 }
 
-function* combinationProblems(pairs: Pairs, reader: Shape, writer: Shape): Steps<Incompatibility[]> {
-  const parts = yield* distinctParts(reader, pairs.budget);
-  const before = yield* distinctParts(writer, pairs.budget);
+function combinationProblems(pairs: Pairs, reader: Shape, writer: Shape): Incompatibility[] {
+  const parts = distinctParts(reader);
+  const before = distinctParts(writer);
   const isWider =
     reader.kind === writer.kind ||
     reader.kind === 'anyOf' ||
@@ -124,28 +121,27 @@ function* combinationProblems(pairs: Pairs, reader: Shape, writer: Shape): Steps
   }
   // Each part needs a partner of its own: a maximum matching, by augmenting paths.
   const partners = new Map<Shape, Shape>();
-  function* place(written: Shape, tried: Set<Shape>, depth: number): Steps<boolean> {
-    if (pairs.budget.spend(parts.length / 16, depth)) yield;
+  function place(written: Shape, tried: Set<Shape>, depth: number): boolean {
+    checkDepth(depth);
     for (const part of [...parts.filter((each) => !partners.has(each)), ...partners.keys()]) {
-      if (tried.has(part) || !(yield* pairs.fits(part, written))) continue;
+      if (tried.has(part) || !pairs.fits(part, written)) continue;
       tried.add(part);
       const other = partners.get(part);
-      if (other !== undefined && !(yield* place(other, tried, depth + 1))) continue;
+      if (other !== undefined && !place(other, tried, depth + 1)) continue;
       partners.set(part, written);
       return true;
     }
     return false;
   }
-  for (const written of before) yield* place(written, new Set(), 0);
+  for (const written of before) place(written, new Set(), 0);
   if (partners.size === Math.min(parts.length, before.length)) return [];
   return [problem('COMBINED_TYPE_SUBSCHEMAS_CHANGED', '', 'A part of {writer} has no compatible part in {reader}')];
 }
 
-function* distinctParts({ parts, json }: Shape, budget: Budget): Steps<Shape[]> {
+function distinctParts({ parts, json }: Shape): Shape[] {
   const distinct = new Map<string, Shape>();
   for (const part of parts) {
-    if (budget.spend()) yield;
-    const text = part.json === json ? '' : yield* printJson(part.json, budget, true);
+    const text = part.json === json ? '' : printJson(part.json, true);
     distinct.set(`${part.kind} ${part.isInteger} ${text}`, part);
   }
   return [...distinct.values()];

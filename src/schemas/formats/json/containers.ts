@@ -1,40 +1,37 @@
 /** The compatibility of objects and arrays. What a schema says about unlisted properties or items is its content model. */
-import type { Budget, Comparison, Incompatibility, Steps } from '../format.ts';
+import type { Comparison, Incompatibility } from '../format.ts';
 import { isStrings, type JsonTree } from '../json-tree.ts';
 import { patternOf } from './patterns.ts';
 import type { Shape } from './shapes.ts';
 
 type Pairs = Comparison<Shape>;
 
-/** Compiling a pattern takes about as long as this many other steps. */
-const PATTERN_STEPS = 2000;
 const OPEN_HINT = '; new properties can be added to a schema that has "additionalProperties": false';
 
 export function problem(type: string, path: string, why: string): Incompatibility {
   return { type, path, why };
 }
 
-export function* objectProblems(pairs: Pairs, reader: Shape, writer: Shape): Steps<Incompatibility[]> {
+export function objectProblems(pairs: Pairs, reader: Shape, writer: Shape): Incompatibility[] {
   const problems: Incompatibility[] = [];
   const [properties, before] = [reader.members('properties'), writer.members('properties')];
   const [required, wasRequired] = [namesIn(reader.json.get('required')), namesIn(writer.json.get('required'))];
-  if (pairs.budget.spend(required.size + wasRequired.size)) yield;
   for (const name of new Set([...before.keys(), ...properties.keys()])) {
     const path = `/properties/${name}`;
     const [now, then] = [properties.get(name), before.get(name)];
     const isNeeded = required.has(name) && now !== undefined && !hasDefault(reader, now);
     if (now !== undefined && then !== undefined) {
-      problems.push(...(yield* pairs.of(reader.inner(now), writer.inner(then), path)));
+      problems.push(...pairs.of(reader.inner(now), writer.inner(then), path));
       if (isNeeded && !wasRequired.has(name)) {
         const why = `${name} is required in {reader}, without a default, and optional in {writer}`;
         problems.push(problem('REQUIRED_ATTRIBUTE_ADDED', `/required/${name}`, why));
       }
     } else if (now === undefined) {
-      const rest = yield* restOfObject(reader, name, pairs.budget);
-      problems.push(...(yield* removed(pairs, 'PROPERTY', path, rest, writer.inner(then))));
+      const rest = restOfObject(reader, name);
+      problems.push(...removed(pairs, 'PROPERTY', path, rest, writer.inner(then)));
     } else {
-      const rest = yield* restOfObject(writer, name, pairs.budget);
-      problems.push(...(yield* added(pairs, 'PROPERTY', path, reader.inner(now), rest)));
+      const rest = restOfObject(writer, name);
+      problems.push(...added(pairs, 'PROPERTY', path, reader.inner(now), rest));
       if (isNeeded && rest.kind !== 'any') {
         const why = `${name} is required in {reader}, without a default, and missing in {writer}`;
         problems.push(problem('REQUIRED_PROPERTY_ADDED_TO_UNOPEN_CONTENT_MODEL', path, why));
@@ -43,23 +40,23 @@ export function* objectProblems(pairs: Pairs, reader: Shape, writer: Shape): Ste
   }
   for (const keyword of ['additionalProperties', 'unevaluatedProperties']) {
     const [now, then] = [reader.inner(reader.json.get(keyword)), writer.inner(writer.json.get(keyword))];
-    problems.push(...(yield* restProblems(pairs, keyword, now, then)));
+    problems.push(...restProblems(pairs, keyword, now, then));
   }
-  return [...problems, ...(yield* dependencyProblems(pairs, reader, writer))];
+  return [...problems, ...dependencyProblems(pairs, reader, writer)];
 }
 
-export function* arrayProblems(pairs: Pairs, reader: Shape, writer: Shape): Steps<Incompatibility[]> {
+export function arrayProblems(pairs: Pairs, reader: Shape, writer: Shape): Incompatibility[] {
   const [now, then] = [itemsOf(reader), itemsOf(writer)];
-  const problems = yield* pairs.of(now.all, then.all, '/items');
+  const problems = pairs.of(now.all, then.all, '/items');
   for (let at = 0; at < Math.max(now.listed.length, then.listed.length); at++) {
     const path = `/items/${at}`;
     const [item, before] = [reader.inner(now.listed[at]), writer.inner(then.listed[at])];
-    if (at >= now.listed.length) problems.push(...(yield* removed(pairs, 'ITEM', path, now.rest, before)));
-    else if (at >= then.listed.length) problems.push(...(yield* added(pairs, 'ITEM', path, item, then.rest)));
-    else problems.push(...(yield* pairs.of(item, before, path)));
+    if (at >= now.listed.length) problems.push(...removed(pairs, 'ITEM', path, now.rest, before));
+    else if (at >= then.listed.length) problems.push(...added(pairs, 'ITEM', path, item, then.rest));
+    else problems.push(...pairs.of(item, before, path));
   }
-  problems.push(...(yield* restProblems(pairs, 'additionalItems', now.additional, then.additional)));
-  problems.push(...(yield* restProblems(pairs, 'unevaluatedItems', now.unevaluated, then.unevaluated)));
+  problems.push(...restProblems(pairs, 'additionalItems', now.additional, then.additional));
+  problems.push(...restProblems(pairs, 'unevaluatedItems', now.unevaluated, then.unevaluated));
   if (reader.json.get('uniqueItems') === true && writer.json.get('uniqueItems') !== true) {
     problems.push(problem('UNIQUE_ITEMS_ADDED', '/uniqueItems', 'Items are unique in {reader}, but not in {writer}'));
   }
@@ -78,43 +75,41 @@ function itemsOf(array: Shape) {
 }
 
 /** What an object allows for a property that it does not list. */
-function* restOfObject(object: Shape, name: string, budget: Budget): Steps<Shape> {
+function restOfObject(object: Shape, name: string): Shape {
   for (const [pattern, schema] of object.members('patternProperties')) {
-    if (budget.spend(PATTERN_STEPS + name.length)) yield;
-    if (patternOf(pattern)?.(name, budget) === true) return object.inner(schema);
+    if (patternOf(pattern)?.(name) === true) return object.inner(schema);
   }
   const additional = object.inner(object.json.get('additionalProperties'));
   return additional.kind === 'any' ? object.inner(object.json.get('unevaluatedProperties')) : additional;
 }
 
 /** Only the reader lists something, which the writer's `rest` may have written. */
-function* added(pairs: Pairs, what: string, path: string, listed: Shape, rest: Shape): Steps<Incompatibility[]> {
-  if (yield* pairs.fits(listed, rest)) return [];
+function added(pairs: Pairs, what: string, path: string, listed: Shape, rest: Shape): Incompatibility[] {
+  if (pairs.fits(listed, rest)) return [];
   const model = rest.kind === 'any' ? 'TO_OPEN' : 'NOT_COVERED_BY_PARTIALLY_OPEN';
   const why = `Only {reader} describes it, and {writer} allows other values there${what === 'ITEM' ? '' : OPEN_HINT}`;
   return [problem(`${what}_ADDED_${model}_CONTENT_MODEL`, path, why)];
 }
 
 /** Only the writer lists something, which the reader's `rest` must accept. */
-function* removed(pairs: Pairs, what: string, path: string, rest: Shape, listed: Shape): Steps<Incompatibility[]> {
-  if (yield* pairs.fits(rest, listed)) return [];
+function removed(pairs: Pairs, what: string, path: string, rest: Shape, listed: Shape): Incompatibility[] {
+  if (pairs.fits(rest, listed)) return [];
   const model = rest.kind === 'never' ? 'FROM_CLOSED' : 'NOT_COVERED_BY_PARTIALLY_OPEN';
   return [
     problem(`${what}_REMOVED_${model}_CONTENT_MODEL`, path, 'Only {writer} describes it, and {reader} refuses it'),
   ];
 }
 
-function* restProblems(pairs: Pairs, keyword: string, reader: Shape, writer: Shape): Steps<Incompatibility[]> {
-  const problems = yield* pairs.of(reader, writer, `/${keyword}`);
+function restProblems(pairs: Pairs, keyword: string, reader: Shape, writer: Shape): Incompatibility[] {
+  const problems = pairs.of(reader, writer, `/${keyword}`);
   if (problems.length === 0 || (reader.kind !== 'never' && writer.kind !== 'any')) return problems;
   const type = `${keyword.replace(/[A-Z]/, '_$&').toUpperCase()}_${reader.kind === 'never' ? 'REMOVED' : 'NARROWED'}`;
   return [problem(type, `/${keyword}`, `${keyword} allows less in {reader} than in {writer}`)];
 }
 
-function* dependencyProblems(pairs: Pairs, reader: Shape, writer: Shape): Steps<Incompatibility[]> {
+function dependencyProblems(pairs: Pairs, reader: Shape, writer: Shape): Incompatibility[] {
   const dependenciesOf = (object: Shape, areNames: boolean): Map<string, JsonTree> => {
     const all = ['dependencies', 'dependentRequired', 'dependentSchemas'].flatMap((key) => [...object.members(key)]);
-    pairs.budget.spend(all.length);
     return new Map(all.filter(([, value]) => Array.isArray(value) === areNames));
   };
   const problems: Incompatibility[] = [];
@@ -123,10 +118,9 @@ function* dependencyProblems(pairs: Pairs, reader: Shape, writer: Shape): Steps<
     for (const [name, now] of dependenciesOf(reader, kind === 'ARRAY')) {
       const [then, path] = [before.get(name), `/dependencies/${name}`];
       const [names, namesBefore] = [namesIn(now), namesIn(then)];
-      if (pairs.budget.spend(1 + names.size + namesBefore.size)) yield;
       const why = `${name} needs more in {reader} than in {writer}`;
       if (then === undefined) problems.push(problem(`DEPENDENCY_${kind}_ADDED`, path, why));
-      else if (kind === 'SCHEMA') problems.push(...(yield* pairs.of(reader.inner(now), writer.inner(then), path)));
+      else if (kind === 'SCHEMA') problems.push(...pairs.of(reader.inner(now), writer.inner(then), path));
       else if ([...names].some((each) => !namesBefore.has(each))) {
         const change = [...namesBefore].every((each) => names.has(each)) ? 'EXTENDED' : 'CHANGED';
         problems.push(problem(`DEPENDENCY_ARRAY_${change}`, path, why));

@@ -1,6 +1,6 @@
 /** The subschemas of a JSON Schema and of its references, checked, and with the target of each `$ref`. Nothing is downloaded. */
 import { invalidSchema } from '../../errors.ts';
-import { type Budget, MAX_DEPTH, type Steps } from '../format.ts';
+import { MAX_DEPTH } from '../format.ts';
 import { isStrings, type JsonMap, JsonNumber, type JsonTree, parseJson } from '../json-tree.ts';
 import { metaSchema } from './meta-schemas.ts';
 
@@ -34,16 +34,11 @@ const ROOT = 'schema:///';
 const MAX_URL_LENGTH = 2000;
 
 export class SchemaGraph {
-  readonly #budget: Budget;
   /** The URL that references in each subschema are relative to. */
   readonly #bases = new Map<JsonMap, string>();
   /** By URL, by anchor, and by the name of a reference. */
   readonly #named = new Map<string, JsonTree>();
   readonly #targets = new Map<JsonMap, Subschema>();
-
-  constructor(budget: Budget) {
-    this.#budget = budget;
-  }
 
   /** The subschema that the `$ref` of this one names. */
   target(schema: JsonMap): Subschema | undefined {
@@ -51,31 +46,29 @@ export class SchemaGraph {
   }
 
   /** @param name that of a reference; empty for the schema itself */
-  *add(name: string, tree: JsonTree): Steps<Subschema> {
+  add(name: string, tree: JsonTree): Subschema {
     const url = urlOf(name, ROOT) ?? ROOT;
     this.#named.set(name, tree).set(url, tree);
-    return yield* this.#visit(tree, url);
+    return this.#visit(tree, url);
   }
 
   /** Call it after all schemas were added. */
-  *link(): Steps<void> {
+  link(): void {
     // Visits of targets add to the map meanwhile.
     for (const [schema, base] of this.#bases) {
-      if (this.#budget.spend()) yield;
       const ref = schema.get('$ref');
-      if (typeof ref === 'string') this.#targets.set(schema, yield* this.#resolve(ref, base));
+      if (typeof ref === 'string') this.#targets.set(schema, this.#resolve(ref, base));
     }
     for (const start of this.#targets.keys()) {
       let at: Subschema | undefined = start;
       for (let steps = 0; at instanceof Map; steps++) {
-        if (this.#budget.spend()) yield;
         if (steps > MAX_DEPTH) throw invalidSchema(`the $ref ${start.get('$ref')} leads to no schema`);
         at = this.#targets.get(at);
       }
     }
   }
 
-  *#visit(tree: JsonTree, outer: string): Steps<Subschema> {
+  #visit(tree: JsonTree, outer: string): Subschema {
     if (typeof tree === 'boolean') return tree;
     if (!(tree instanceof Map)) throw invalidSchema('a schema must be an object, true or false');
     if (this.#bases.has(tree)) return tree;
@@ -86,25 +79,22 @@ export class SchemaGraph {
     if (typeof anchor === 'string') this.#named.set(`${base}#${anchor}`, tree);
     this.#bases.set(tree, base);
     for (const [keyword, value] of tree) {
-      if (this.#budget.spend(2)) yield;
       const rule = RULES.find(([keywords]) => keywords.test(keyword));
       if (rule?.[2](value) === false) throw invalidSchema(`"${keyword}" must be ${rule[1]}`);
-      if (APPLICATORS.has(keyword)) for (const each of [value].flat()) yield* this.#visit(each, base);
+      if (APPLICATORS.has(keyword)) for (const each of [value].flat()) this.#visit(each, base);
       if (!BY_NAME.has(keyword) || !(value instanceof Map)) continue;
       for (const each of value.values()) {
-        if (this.#budget.spend()) yield;
-        if (keyword !== 'dependencies' || !isStrings(each)) yield* this.#visit(each, base);
+        if (keyword !== 'dependencies' || !isStrings(each)) this.#visit(each, base);
       }
     }
     return tree;
   }
 
-  *#resolve(ref: string, base: string): Steps<Subschema> {
-    if (this.#budget.spend(8)) yield;
+  #resolve(ref: string, base: string): Subschema {
     const [name = '', fragment = ''] = ref.split('#');
     const url = name === '' ? base : (urlOf(name, base) ?? name);
     const standard = this.#named.has(url) || this.#named.has(name) ? undefined : metaSchema(url);
-    if (standard !== undefined) yield* this.add(url, yield* parseJson(standard, this.#budget));
+    if (standard !== undefined) this.add(url, parseJson(standard));
     let found = this.#named.get(url) ?? this.#named.get(name);
     const own = (found instanceof Map ? this.#bases.get(found) : undefined) ?? url;
     if (fragment.startsWith('/')) {
@@ -114,7 +104,7 @@ export class SchemaGraph {
       }
     } else if (fragment !== '') found = this.#named.get(`${own}#${fragment}`);
     if (found === undefined) throw invalidSchema(`the $ref ${ref} is neither in the schema nor among its references`);
-    return yield* this.#visit(found, own);
+    return this.#visit(found, own);
   }
 }
 

@@ -1,4 +1,4 @@
-import { Budget, type Incompatibility, type ParsedSchema, type Source, type Steps } from '../format.ts';
+import type { Incompatibility, ParsedSchema, Source } from '../format.ts';
 import { parseJson, printJson } from '../json-tree.ts';
 import { exactText } from '../scalars.ts';
 import { jsonProblems } from './compatibility.ts';
@@ -6,13 +6,12 @@ import { SchemaGraph, type Subschema } from './graph.ts';
 import { Shapes } from './shapes.ts';
 import { compileValidator } from './validator.ts';
 
-export function* parseJsonSchema({ text, references }: Source): Steps<ParsedSchema> {
-  const budget = new Budget();
-  const graph = new SchemaGraph(budget);
-  for (const each of references) yield* graph.add(each.name, yield* parseJson(each.text, budget));
-  const root = yield* graph.add('', yield* parseJson(text, budget));
-  yield* graph.link();
-  return new JsonSchema(graph, root, yield* printJson(root, budget));
+export function parseJsonSchema({ text, references }: Source): ParsedSchema {
+  const graph = new SchemaGraph();
+  for (const each of references) graph.add(each.name, parseJson(each.text));
+  const root = graph.add('', parseJson(text));
+  graph.link();
+  return new JsonSchema(graph, root, printJson(root));
 }
 
 class JsonSchema implements ParsedSchema {
@@ -29,8 +28,8 @@ class JsonSchema implements ParsedSchema {
     this.#root = root;
   }
 
-  *normalized() {
-    const text = yield* printJson(this.#root, new Budget(), true);
+  normalized() {
+    const text = printJson(this.#root, true);
     return { text, identity: text };
   }
 
@@ -39,9 +38,9 @@ class JsonSchema implements ParsedSchema {
     return properties instanceof Map ? [...properties.keys()] : [];
   }
 
-  problemsReading(writer: ParsedSchema, budget: Budget): Steps<Incompatibility[]> {
+  problemsReading(writer: ParsedSchema): Incompatibility[] {
     if (!(writer instanceof JsonSchema)) throw new TypeError('the schemas have different formats');
-    return jsonProblems(new Shapes(this.#graph).of(this.#root), new Shapes(writer.#graph).of(writer.#root), budget);
+    return jsonProblems(new Shapes(this.#graph).of(this.#root), new Shapes(writer.#graph).of(writer.#root));
   }
 
   decode(bytes: Buffer): string {

@@ -1,103 +1,16 @@
 /**
- * The regular expressions of JSON Schema, without the backtracking of JavaScript's own. RE2 matches most of them. For the others,
- * such as lookarounds, each part of the pattern maps all positions where it may start to all positions where it may end.
+ * The regular expressions of JSON Schema. RE2 matches most of them, in linear time. JavaScript's engine matches the others, such as
+ * lookarounds; if it backtracks for too long, the sandbox ends it.
  */
 import { compileRe2 } from '../../../config/re2.ts';
-import { type Budget, MAX_DEPTH } from '../format.ts';
 
-export type Pattern = (text: string, budget: Budget) => boolean;
-type Positions = ReadonlySet<number>;
-type Part = (starts: Positions, text: string, budget: Budget) => Positions;
-
-const TOKEN =
-  /\\(?:[pPu]\{[^}]*\}|u[dD][89abAB]\w\w\\u\w{4}|u[\da-fA-F]{4}|x[\da-fA-F]{2}|c[a-zA-Z]|.)|\[(?:\\.|[^\\\]])*\]|\((?:\?(?:[:=!]|<[=!]|<[^>]*>))?|(?:[*+?]|\{\d+(?:,\d*)?\})\??|./gsu;
-const QUANTIFIER = /^(?:[*+?]|\{(\d+)(,?)(\d*)\})/;
-const BACKREFERENCE = /^\\[1-9k]/;
-const MAX_LENGTH = 10_000;
-const STEPS_PER_POSITION = 0.25;
-
-/** Undefined if the pattern is invalid, too long, or has a backreference. */
-export function patternOf(source: string): Pattern | undefined {
+/** Undefined if the pattern is invalid. */
+export function patternOf(source: string): ((text: string) => boolean) | undefined {
   const linear = unlessInvalid(() => compileRe2(source));
-  if (linear !== undefined) {
-    return (text, budget) => {
-      budget.spend((text.length * source.length) / 64);
-      return linear.matcher(text).find();
-    };
-  }
-  if (source.length > MAX_LENGTH) return undefined;
+  if (linear !== undefined) return (text) => linear.matcher(text).find();
   // Unicode mode refuses needless escapes such as `\_`, which Java allows.
-  const flags = ['uy', 'y'].find((each) => unlessInvalid(() => new RegExp(source, each)));
-  const tokens = source.match(TOKEN) ?? [];
-  if (flags === undefined || tokens.some((each) => BACKREFERENCE.test(each))) return undefined;
-  const whole = unlessInvalid(() => alternatives(tokens.reverse(), flags, 0));
-  return whole && ((text, budget) => whole(everywhere(text, budget), text, budget).size > 0);
-}
-
-/** Consumes the tokens of a group and its closing parenthesis. They are in reverse order. */
-function alternatives(tokens: string[], flags: string, depth: number): Part {
-  if (depth > MAX_DEPTH) throw new SyntaxError('the pattern is nested too deeply');
-  const branches: Part[][] = [[]];
-  for (let token = tokens.pop(); token !== undefined && token !== ')'; token = tokens.pop()) {
-    const parts = branches.at(-1)!;
-    if (token === '|') branches.push([]);
-    else if (QUANTIFIER.test(token)) parts.push(repeated(parts.pop()!, token));
-    else if (token.startsWith('(')) parts.push(group(alternatives(tokens, flags, depth + 1), token));
-    else parts.push(atom(new RegExp(token, flags)));
-  }
-  return (starts, text, budget) => {
-    budget.spend(branches.length * (1 + starts.size) * STEPS_PER_POSITION);
-    return new Set(branches.flatMap((parts) => [...parts.reduce((at, part) => part(at, text, budget), starts)]));
-  };
-}
-
-/** One character, or an assertion such as `^`. */
-function atom(sticky: RegExp): Part {
-  return (starts, text, budget) => {
-    budget.spend((1 + starts.size) * STEPS_PER_POSITION);
-    const ends = new Set<number>();
-    for (const start of starts) {
-      sticky.lastIndex = start;
-      if (sticky.test(text)) ends.add(sticky.lastIndex);
-    }
-    return ends;
-  };
-}
-
-function group(inner: Part, opening: string): Part {
-  const [, behind, sign] = /^\(\?(<?)([=!])$/.exec(opening) ?? [];
-  if (sign === undefined) return inner;
-  return (starts, text, budget) => {
-    const ends = behind ? inner(everywhere(text, budget), text, budget) : undefined;
-    const matchesAt = (at: number): boolean => ends?.has(at) ?? inner(new Set([at]), text, budget).size > 0;
-    return new Set([...starts].filter((at) => matchesAt(at) === (sign === '=')));
-  };
-}
-
-function repeated(inner: Part, quantifier: string): Part {
-  const [symbol, least = symbol === '+' ? 1 : 0, comma, most] = QUANTIFIER.exec(quantifier) ?? [];
-  const max = Number(symbol === '?' ? 1 : comma === '' ? least : most || Number.POSITIVE_INFINITY);
-  return (starts, text, budget) => {
-    let [frontier, count] = [starts, 0];
-    for (; count < Number(least) && frontier.size > 0; count++) frontier = inner(frontier, text, budget);
-    const ends = new Set(frontier);
-    for (; count < max && frontier.size > 0; count++) {
-      frontier = new Set([...inner(frontier, text, budget)].filter((at) => !ends.has(at)));
-      for (const at of frontier) ends.add(at);
-    }
-    return ends;
-  };
-}
-
-function everywhere(text: string, budget: Budget): Positions {
-  budget.spend((1 + text.length) * STEPS_PER_POSITION);
-  const positions = new Set([0]);
-  let at = 0;
-  for (const character of text) {
-    at += character.length;
-    positions.add(at);
-  }
-  return positions;
+  const native = unlessInvalid(() => new RegExp(source, 'u')) ?? unlessInvalid(() => new RegExp(source));
+  return native && ((text) => native.test(text));
 }
 
 function unlessInvalid<T>(compile: () => T): T | undefined {

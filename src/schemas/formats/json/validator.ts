@@ -1,33 +1,25 @@
 /**
- * Checks values with Ajv. It gets a copy of the schema in one dialect, with resolved references, and without what could keep the
- * event loop: patterns that backtrack, the quadratic `uniqueItems`, and references that double the work at each level.
+ * Checks values with Ajv. It gets a copy of the schema in one dialect, with resolved references, and without the quadratic
+ * `uniqueItems`.
  */
 import { Ajv2019 } from 'ajv/dist/2019.js';
 import { invalidValue, messageOf } from '../../errors.ts';
 import { sortedJson } from '../../store/records.ts';
-import { Budget } from '../format.ts';
 import { type JsonMap, JsonNumber, type JsonTree } from '../json-tree.ts';
 import { APPLICATORS, BY_NAME, type SchemaGraph, type Subschema } from './graph.ts';
 import { patternOf } from './patterns.ts';
 
-/** Ajv compiles a schema without a pause. */
-const MAX_KEYWORDS = 1000;
-const MAX_STEPS = 500_000;
-const PATTERN_KEYWORDS = 20;
 const ASSERTIONS =
   /^(type|enum|const|required|dependentRequired|pattern|multipleOf|exclusiveM(in|ax)imum|(min|max)(imum|Length|Items|Properties|Contains))$/;
 
 /** Returns a function that throws `RegistryError` for invalid values. */
 export function compileValidator(graph: SchemaGraph, root: Subschema): (value: unknown) => void {
-  const size = new Budget(MAX_KEYWORDS, (why) => invalidValue(`values cannot be checked with this schema: ${why}`));
-  let steps = new Budget();
   const regExp = (source: string) => {
-    size.spend(PATTERN_KEYWORDS);
     const pattern = patternOf(source);
     const test = (text: string): boolean => {
       // No verdict is safe: under `not` or in `patternProperties`, a match makes a schema stricter.
-      if (pattern === undefined) throw invalidValue(`the pattern ${source} is invalid, or has a backreference`);
-      return pattern(text, steps);
+      if (pattern === undefined) throw invalidValue(`the pattern ${source} is invalid`);
+      return pattern(text);
     };
     // Ajv tells patterns apart by this text.
     return { test, toString: () => source };
@@ -42,22 +34,17 @@ export function compileValidator(graph: SchemaGraph, root: Subschema): (value: u
     logger: false,
     code,
   });
-  // The first keyword of each subschema.
-  ajv.addKeyword({ keyword: 'step', before: '$comment', validate: () => steps.spend() || true });
   ajv.addKeyword({
     keyword: 'distinctItems',
     type: 'array',
     error: { message: 'must not have duplicate items' },
     errors: false,
     validate(_set: boolean, items: unknown[]) {
-      const texts = items.map(sortedJson);
-      steps.spend(texts.reduce((sum, text) => sum + 1 + text.length / 16, 0));
-      return new Set(texts).size === items.length;
+      return new Set(items.map(sortedJson)).size === items.length;
     },
   });
-  const validate = ajv.compile(flattened(graph, root, size));
+  const validate = ajv.compile(flattened(graph, root));
   return (value) => {
-    steps = new Budget(MAX_STEPS, invalidValue);
     try {
       if (validate(value)) return;
     } catch (failure) {
@@ -70,20 +57,19 @@ export function compileValidator(graph: SchemaGraph, root: Subschema): (value: u
   };
 }
 
-function flattened(graph: SchemaGraph, root: Subschema, size: Budget): object {
+function flattened(graph: SchemaGraph, root: Subschema): object {
   const numbers = new Map<Subschema, number>();
   const refTo = (target: Subschema): string => {
     if (!numbers.has(target)) numbers.set(target, numbers.size);
     return `#/$defs/${numbers.get(target)}`;
   };
   const copy = (tree: JsonTree): unknown => {
-    size.spend();
     if (!(tree instanceof Map)) return Array.isArray(tree) ? tree.map(copy) : tree;
     const target = graph.target(tree);
-    const out: Record<string, unknown> = target === undefined ? { step: true } : { step: true, $ref: refTo(target) };
+    const out: Record<string, unknown> = target === undefined ? {} : { $ref: refTo(target) };
     for (const [keyword, value] of inOneDialect(tree)) {
       if (APPLICATORS.has(keyword)) out[keyword] = copy(value);
-      else if (ASSERTIONS.test(keyword)) out[keyword] = plain(value, size);
+      else if (ASSERTIONS.test(keyword)) out[keyword] = plain(value);
       else if (keyword === 'uniqueItems' && value === true) out.distinctItems = true;
       else if (BY_NAME.has(keyword) && value instanceof Map && keyword !== 'definitions' && keyword !== '$defs') {
         out[keyword] = Object.fromEntries([...value].map(([name, each]) => [name, copy(each)]));
@@ -117,9 +103,8 @@ function inOneDialect(schema: JsonMap): JsonMap {
   return out;
 }
 
-function plain(tree: JsonTree, size: Budget): unknown {
-  size.spend(0.25);
+function plain(tree: JsonTree): unknown {
   if (tree instanceof JsonNumber) return Number(tree.text);
-  if (tree instanceof Map) return Object.fromEntries([...tree].map(([key, each]) => [key, plain(each, size)]));
-  return Array.isArray(tree) ? tree.map((each) => plain(each, size)) : tree;
+  if (tree instanceof Map) return Object.fromEntries([...tree].map(([key, each]) => [key, plain(each)]));
+  return Array.isArray(tree) ? tree.map(plain) : tree;
 }

@@ -2,7 +2,7 @@
  * Protobuf's rules for updating a message (https://protobuf.dev/programming-guides/proto3/#updating), with the verdicts and the
  * names of Confluent's registry.
  */
-import { type Budget, Comparison, type Incompatibility, type Steps } from '../format.ts';
+import { Comparison, type Incompatibility } from '../format.ts';
 import { type FieldDescriptor, type FileDescriptor, isMapEntry, scopeOf } from './descriptor.ts';
 import type { Declaration } from './link.ts';
 
@@ -23,28 +23,25 @@ interface Member {
 /** Types in a group have the same encoding. */
 const GROUPS = [/^TYPE_(U?INT\d+|BOOL|ENUM)$/, /SINT/, /FIXED32/, /FIXED64/, /STRING|BYTES/, /FLOAT/, /DOUBLE/];
 
-export function* protobufProblems(reader: Linked, writer: Linked, budget: Budget): Steps<Incompatibility[]> {
-  const messages: Messages = new Comparison(budget, (...pair) => compare(messages, ...pair));
+export function protobufProblems(reader: Linked, writer: Linked): Incompatibility[] {
+  const messages: Messages = new Comparison((...pair) => compare(messages, ...pair));
   const problems: Incompatibility[] = [];
   if (reader.file.package !== writer.file.package) {
     problems.push(problem('PACKAGE_CHANGED', '#', 'The package differs between {reader} and {writer}'));
   }
   for (const written of writer.declarations.values()) {
-    if (budget.spend()) yield;
     if (written.file !== writer.file || kindOf(written) !== 'message') continue;
     const name = localName(written);
     const read = reader.declarations.get(scopeOf(reader.file) + name);
     const path = `#${name.replaceAll('.', '/')}`;
-    if (read?.file === reader.file && read.message !== undefined)
-      problems.push(...(yield* messages.of(read, written, path)));
+    if (read?.file === reader.file && read.message !== undefined) problems.push(...messages.of(read, written, path));
     else problems.push(problem('MESSAGE_REMOVED', path, 'The message of {writer} is missing in {reader}'));
   }
   return problems;
 }
 
-function* compare(messages: Messages, reader: Declaration, writer: Declaration): Steps<Incompatibility[]> {
+function compare(messages: Messages, reader: Declaration, writer: Declaration): Incompatibility[] {
   const [now, before] = [membersOf(reader), membersOf(writer)];
-  if (messages.budget.spend(now.size + before.size)) yield;
   const problems = mergedOneofs(now, before);
   // A oneof may be removed as a whole.
   const remaining = new Set([...now].flatMap(([number, { oneof }]) => [oneof, before.get(number)?.oneof]));
@@ -52,7 +49,7 @@ function* compare(messages: Messages, reader: Declaration, writer: Declaration):
     const { field, oneof } = written;
     const read = now.get(number);
     const why = `The field ${field.name} of {writer} is missing in {reader}`;
-    if (read !== undefined) problems.push(...(yield* fieldProblems(messages, read, written, `/${number}`)));
+    if (read !== undefined) problems.push(...fieldProblems(messages, read, written, `/${number}`));
     else if (field.label === 'LABEL_REQUIRED') problems.push(problem('REQUIRED_FIELD_REMOVED', `/${number}`, why));
     else if (oneof !== undefined && remaining.has(oneof))
       problems.push(problem('ONEOF_FIELD_REMOVED', `/${oneof}/${number}`, why));
@@ -82,7 +79,7 @@ function mergedOneofs(now: ReadonlyMap<number, Member>, before: ReadonlyMap<numb
   });
 }
 
-function* fieldProblems(messages: Messages, read: Member, written: Member, path: string): Steps<Incompatibility[]> {
+function fieldProblems(messages: Messages, read: Member, written: Member, path: string): Incompatibility[] {
   const [type, before] = [read, written].map(({ field, owner }) => owner.all.get(field.typeName ?? ''));
   const changed = (name: string, what = 'type') => [
     problem(name, path, `The ${what} of the field ${read.field.name} differs between {reader} and {writer}`),
@@ -95,14 +92,12 @@ function* fieldProblems(messages: Messages, read: Member, written: Member, path:
     const isSame = label === undefined || labelBefore === undefined || label === labelBefore;
     return isSame || group?.test('STRING') === true ? [] : changed('FIELD_NUMERIC_LABEL_CHANGED', 'label');
   }
-  if (kindOf(type) === 'map') return yield* messages.of(type, before, path);
+  if (kindOf(type) === 'map') return messages.of(type, before, path);
   if (localName(type) !== localName(before)) return changed('FIELD_NAMED_TYPE_CHANGED');
   // The messages of the file itself are compared anyway.
   const isImported = type.file !== read.owner.file || before.file !== written.owner.file;
   const isInImport = read.owner.file !== firstFile(read.owner);
-  return (!isImported && !isInImport) || (yield* messages.fits(type, before))
-    ? []
-    : changed('FIELD_NAMED_TYPE_CHANGED');
+  return (!isImported && !isInImport) || messages.fits(type, before) ? [] : changed('FIELD_NAMED_TYPE_CHANGED');
 }
 
 /** The schema's own file is declared first. */

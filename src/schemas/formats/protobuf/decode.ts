@@ -4,7 +4,7 @@
  */
 import protobuf from 'protobufjs';
 import { invalidValue } from '../../errors.ts';
-import { Budget } from '../format.ts';
+import { TextLimit } from '../format.ts';
 import { exactText, floatText } from '../scalars.ts';
 import {
   allows,
@@ -38,7 +38,7 @@ const EMPTY = Buffer.alloc(0);
 const ZEROS = [Buffer.alloc(1), Buffer.alloc(8), EMPTY, EMPTY, EMPTY, Buffer.alloc(4)];
 
 export function decodeProtobuf(type: protobuf.Type, bytes: Buffer, maxLength: number): string {
-  return new Decoder(new Budget(maxLength, invalidValue)).message(type, bytes, 0);
+  return new Decoder(new TextLimit(maxLength)).message(type, bytes, 0);
 }
 
 /** Throws if the bytes are not a sequence of fields. */
@@ -63,11 +63,11 @@ export function* wireFields(bytes: Buffer): Generator<WireField> {
 type Occurrences = Map<protobuf.Field, WireField[]>;
 
 class Decoder {
-  /** Counts characters. Names are repeated in the text, but not in the bytes. */
-  readonly #budget: Budget;
+  /** Names are repeated in the text, but not in the bytes. */
+  readonly #limit: TextLimit;
 
-  constructor(budget: Budget) {
-    this.#budget = budget;
+  constructor(limit: TextLimit) {
+    this.#limit = limit;
   }
 
   message(type: protobuf.Type, bytes: Buffer, depth: number): string {
@@ -90,8 +90,6 @@ class Decoder {
     const unknown: Buffer[] = [];
     const oneofs = new Map<protobuf.OneOf, protobuf.Field>();
     for (const each of wireFields(bytes)) {
-      // A group is scanned again at each level of nesting.
-      this.#budget.spend(4 + (each.wireType === WireType.START_GROUP ? each.value.length : 0));
       const field = type.fieldsById[each.number];
       if (field === undefined) {
         unknown.push(each.whole);
@@ -139,7 +137,7 @@ class Decoder {
   }
 
   #value(type: ValueType, bytes: Buffer, depth: number): string {
-    this.#budget.spend(4);
+    this.#limit.add(4);
     if (type instanceof protobuf.Type) return this.message(type, bytes, depth + 1);
     if (type === 'string') return this.#text(exactText(bytes));
     if (type === 'bytes') return this.#text(bytes.toString('base64'));
@@ -147,7 +145,7 @@ class Decoder {
   }
 
   #number(type: ValueType, reader: protobuf.Reader): string {
-    this.#budget.spend(4);
+    this.#limit.add(4);
     if (type instanceof protobuf.Enum) {
       const number = reader.int32();
       if (!allows(type, number)) throw invalidValue(`${type.name} has no value ${number}`);
@@ -194,7 +192,7 @@ class Decoder {
   }
 
   #text(text: string): string {
-    this.#budget.spend(text.length);
+    this.#limit.add(text.length);
     return JSON.stringify(text);
   }
 }

@@ -1,7 +1,7 @@
 /** Resolves the names in a file and its imports by Protobuf's rules of scope. protobufjs would also search unrelated messages. */
 import protobuf from 'protobufjs';
 import { invalidSchema } from '../../errors.ts';
-import type { Budget, Source, Steps } from '../format.ts';
+import type { Source } from '../format.ts';
 import {
   describe,
   type EnumDescriptor,
@@ -44,25 +44,22 @@ export class Linker {
   /** Has the types of all files, for encoding and decoding. */
   readonly root = new protobuf.Root();
   readonly #references: ReadonlyMap<string, string>;
-  readonly #budget: Budget;
   readonly #imported = new Set<string>();
   readonly #files: ProtoFile[] = [];
 
-  constructor(references: Source['references'], budget: Budget) {
+  constructor(references: Source['references']) {
     this.#references = new Map(references.map(({ name, text }) => [name, text]));
-    this.#budget = budget;
   }
 
   /** Call it once, with the schema's own file. */
-  *link(own: ProtoFile): Steps<void> {
+  link(own: ProtoFile): void {
     this.#files.push(own);
     // Imports add to the list meanwhile.
-    for (const { descriptor } of this.#files) for (const path of descriptor.dependency ?? []) yield* this.#import(path);
-    for (const file of this.#files) yield* this.#declare(file);
+    for (const { descriptor } of this.#files) for (const path of descriptor.dependency ?? []) this.#import(path);
+    for (const file of this.#files) this.#declare(file);
     for (const { fullName, message } of this.declarations.values()) {
       const type = message && this.#objectOf(fullName);
       for (const field of message?.field ?? []) {
-        if (this.#budget.spend(4)) yield;
         this.#resolveField(field, fullName);
         // The entry of a map has no object. Its type is on the field of the map.
         const entry = this.declarations.get(field.typeName ?? '')?.message;
@@ -71,7 +68,7 @@ export class Linker {
         if (object !== undefined && named !== undefined) object.type = this.#find(named, fullName).fullName;
       }
     }
-    for (const { descriptor } of this.#files) yield* this.#declareExtensions(descriptor);
+    for (const { descriptor } of this.#files) this.#declareExtensions(descriptor);
     const scope = scopeOf(own.descriptor);
     for (const method of (own.descriptor.service ?? []).flatMap((each) => each.method ?? [])) {
       method.inputType = this.#find(method.inputType!, scope).fullName;
@@ -79,10 +76,9 @@ export class Linker {
     }
   }
 
-  *#declareExtensions(file: FileDescriptor): Steps<void> {
+  #declareExtensions(file: FileDescriptor): void {
     for (const [scope, { extension = [] }] of scopesIn(file)) {
       for (const field of extension) {
-        if (this.#budget.spend(4)) yield;
         this.#resolveField(field, scope);
         const ofType = this.extensions.get(field.extendee!) ?? new Map<string, FieldDescriptor>();
         this.extensions.set(field.extendee!, ofType.set(`${scope}.${field.name}`, field));
@@ -97,12 +93,12 @@ export class Linker {
     return found;
   }
 
-  *#import(path: string): Steps<void> {
+  #import(path: string): void {
     if (this.#imported.has(path)) return;
     this.#imported.add(path);
     const found = standardImport(path) ?? this.#references.get(path);
     if (found === undefined) this.missing.add(path);
-    else if (typeof found === 'string') this.#files.push(yield* parseFile(found, this.#budget));
+    else if (typeof found === 'string') this.#files.push(parseFile(found));
     else {
       // Some of these files repeat the types of others.
       const types = found.filter(({ name }) => !this.#imported.has(`.${name}`));
@@ -117,14 +113,12 @@ export class Linker {
         types,
       });
     }
-    yield;
   }
 
-  *#declare({ descriptor: file, types }: ProtoFile): Steps<void> {
+  #declare({ descriptor: file, types }: ProtoFile): void {
     const all = this.declarations;
     for (const [scope, { nestedType = [], enumType = [] }] of scopesIn(file)) {
       for (const [at, { name }] of [...nestedType, ...enumType].entries()) {
-        if (this.#budget.spend(4)) yield;
         const [fullName, message] = [`${scope}.${name}`, nestedType[at]];
         if (all.has(fullName)) throw invalidSchema(`${fullName.slice(1)} is declared twice`);
         all.set(fullName, { fullName, file, message, enum: enumType[at - nestedType.length], all });
@@ -132,7 +126,6 @@ export class Linker {
     }
     const space = file.package === undefined ? this.root : this.root.define(file.package);
     for (const type of types) {
-      if (this.#budget.spend(16)) yield;
       space.add(type);
     }
   }
@@ -150,7 +143,6 @@ export class Linker {
   /** Searches from the innermost scope outwards. */
   #find(name: string, scope: string): Declaration {
     for (let outer = scope; ; outer = outer.slice(0, outer.lastIndexOf('.'))) {
-      this.#budget.spend(1 + outer.length / 64);
       const found = this.declarations.get(name.startsWith('.') ? name : `${outer}.${name}`);
       if (found !== undefined) return found;
       if (outer !== '') continue;

@@ -3,7 +3,7 @@
  * fields finds them by `(confluent.field_meta).tags`.
  */
 import protobuf from 'protobufjs';
-import type { Budget, Steps } from '../format.ts';
+import { checkDepth } from '../format.ts';
 import { type FieldDescriptor, type FileDescriptor, isMapEntry, optionOwners, scalarOf } from './descriptor.ts';
 import { INTEGERS, isInteger, WireType, wireTypeOf } from './fields.ts';
 import type { Declaration, Linker } from './link.ts';
@@ -28,37 +28,32 @@ export class OptionCodec {
   /** The options that no file declares, or whose values do not fit. They cannot be converted. */
   readonly skipped: string[] = [];
   readonly #linkers: readonly Linker[];
-  readonly #budget: Budget;
   readonly #members = new Map<string, ReadonlyMap<string | number, Member>>();
 
   /** @param linkers where to look for declarations; earlier ones win */
-  constructor(linkers: readonly Linker[], budget: Budget) {
+  constructor(linkers: readonly Linker[]) {
     this.#linkers = linkers;
-    this.#budget = budget;
   }
 
   /** Sets `optionBytes` throughout a file. Options that mean the same get the same bytes. */
-  *encodeAll(file: FileDescriptor): Steps<void> {
+  encodeAll(file: FileDescriptor): void {
     for (const { owner, type, scope } of optionOwners(file)) {
-      if (this.#budget.spend()) yield;
-      const bytes = owner.options && (yield* this.#encode(owner.options, this.#declared(type), scope, owner.name));
+      const bytes = owner.options && this.#encode(owner.options, this.#declared(type), scope, owner.name);
       if (bytes?.length) owner.optionBytes = bytes;
     }
   }
 
   /** Sets `options` throughout a file. */
-  *decodeAll(file: FileDescriptor): Steps<void> {
+  decodeAll(file: FileDescriptor): void {
     for (const { owner, type } of optionOwners(file)) {
-      if (this.#budget.spend()) yield;
       if (owner.optionBytes === undefined) continue;
-      owner.options = yield* this.#decode(protobuf.Reader.create(owner.optionBytes), this.#declared(type), 0);
+      owner.options = this.#decode(protobuf.Reader.create(owner.optionBytes), this.#declared(type), 0);
     }
   }
 
-  *#encode(options: readonly Option[], type: Declaration, scope: string, place = ''): Steps<Buffer> {
+  #encode(options: readonly Option[], type: Declaration, scope: string, place = ''): Buffer {
     const byMember = new Map<Member, OptionValue[]>();
     for (const { name, value } of options) {
-      if (this.#budget.spend(2)) yield;
       const member = this.#named(type, name, scope);
       if (member === undefined) this.#skip(scope, place, { name, value });
       else if (byMember.get(member)?.push(value) === undefined) byMember.set(member, [value]);
@@ -69,25 +64,23 @@ export class OptionCodec {
       // `(a).b = 1, (a).c = 2` sets two fields of one message.
       const merged = values.every(Array.isArray) ? [values.flat()] : values.slice(-1);
       const items: Buffer[] = [];
-      for (const value of isRepeated ? values : merged)
-        items.push(yield* this.#encodeField(member, value, scope, place));
+      for (const value of isRepeated ? values : merged) items.push(this.#encodeField(member, value, scope, place));
       parts.push(isMapEntry(member.type?.message) ? items.sort(Buffer.compare) : items);
     }
     return Buffer.concat(parts.flat());
   }
 
-  *#encodeField({ name, field, type }: Member, value: OptionValue, scope: string, place: string): Steps<Buffer> {
+  #encodeField({ name, field, type }: Member, value: OptionValue, scope: string, place: string): Buffer {
     const tag = (wireType: number): number => field.number! * 8 + wireType;
     const writer = protobuf.Writer.create();
     if (type?.message !== undefined && Array.isArray(value)) {
-      const inner = yield* this.#encode(value, type, scope, place);
+      const inner = this.#encode(value, type, scope, place);
       if (field.type !== 'TYPE_GROUP') return Buffer.from(writer.uint32(tag(LEN)).bytes(inner).finish());
       const end = protobuf.Writer.create().uint32(tag(END_GROUP));
       return Buffer.concat([writer.uint32(tag(START_GROUP)).finish(), inner, end.finish()]);
     }
     const scalar = scalarOf(field);
     const symbol = type?.enum?.value?.find((each) => each.name === value);
-    this.#budget.spend((type?.enum?.value?.length ?? 0) / 64);
     const written = writeScalar(writer.uint32(tag(wireTypeOf(scalar))), scalar, symbol ? `${symbol.number}` : value);
     if (written !== undefined) return Buffer.from(written.finish());
     this.#skip(scope, place, { name, value });
@@ -96,22 +89,21 @@ export class OptionCodec {
 
   #skip(scope: string, place: string, option: Option): void {
     const text = JSON.stringify([scope, place, option]);
-    this.#budget.spend(text.length / 16);
     this.skipped.push(text);
   }
 
   /** Reads to the end of the reader or of a group. */
-  *#decode(reader: protobuf.Reader, type: Declaration, depth: number): Steps<Option[]> {
+  #decode(reader: protobuf.Reader, type: Declaration, depth: number): Option[] {
     const options: Option[] = [];
     while (reader.pos < reader.len) {
-      if (this.#budget.spend(2, depth)) yield;
+      checkDepth(depth);
       const tag = reader.uint32();
       const [number, wireType] = [tag >>> 3, tag & 7];
       if (wireType === END_GROUP) break;
       const member = this.#membersOf(type).get(number);
       if (member?.type?.message !== undefined && (wireType === LEN || wireType === START_GROUP)) {
         const inner = wireType === LEN ? protobuf.Reader.create(reader.bytes()) : reader;
-        options.push({ name: member.name, value: yield* this.#decode(inner, member.type, depth + 1) });
+        options.push({ name: member.name, value: this.#decode(inner, member.type, depth + 1) });
       } else if (member !== undefined && [LEN, wireTypeOf(scalarOf(member.field))].includes(wireType)) {
         for (const value of this.#scalars(reader, member, wireType)) options.push({ name: member.name, value });
       } else {
@@ -128,7 +120,6 @@ export class OptionCodec {
     const symbols = type?.enum?.value ?? [];
     const end = wireType === wireTypeOf(scalar) ? reader.pos + 1 : reader.uint32() + reader.pos;
     while (reader.pos < end) {
-      this.#budget.spend(1 + symbols.length / 64);
       const value = readScalar(reader, scalar);
       yield symbols.find((each) => `${each.number}` === value)?.name ?? value;
     }
@@ -141,7 +132,6 @@ export class OptionCodec {
     if (!name.startsWith('[')) return members.get(name) ?? this.#named(type, `[${name}]`, scope);
     if (name.startsWith('[.')) return members.get(`[${name.slice(2)}`);
     for (let outer = scope; ; outer = outer.slice(0, outer.lastIndexOf('.'))) {
-      this.#budget.spend(1 + outer.length / 64);
       const found = members.get(`[${`${outer}.${name.slice(1)}`.slice(1)}`);
       if (found !== undefined || outer === '') return found;
     }
@@ -153,7 +143,6 @@ export class OptionCodec {
     if (known !== undefined) return known;
     const members = new Map<string | number, Member>();
     const add = (name: string, field: FieldDescriptor, types: Declaration['all']): void => {
-      this.#budget.spend();
       const member = { name, field, type: types.get(field.typeName ?? '') };
       members.set(name, member).set(field.number!, member);
     };

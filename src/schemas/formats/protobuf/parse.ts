@@ -1,7 +1,6 @@
-/** Parses `.proto` files with protobufjs, one declaration at a time, so that others get the event loop in between. */
+/** Parses `.proto` files with protobufjs, one declaration at a time. */
 import protobuf from 'protobufjs';
 import { invalidSchema, messageOf } from '../../errors.ts';
-import type { Budget, Steps } from '../format.ts';
 import { describe, type FileDescriptor } from './descriptor.ts';
 import { type Option, Tokens } from './tokens.ts';
 
@@ -25,11 +24,9 @@ const MAX_ENUM_TOKENS = 24_000;
 /** What a custom option counts as, with its brackets or its keyword. protobufjs gets only a placeholder for it. */
 const TOKENS_PER_CUSTOM_OPTION = 0.25;
 const MAX_CONTEXT_LENGTH = 2000;
-/** What a call of the parser costs beside its tokens. */
-const STEPS_PER_STATEMENT = 128;
 
-export function* parseFile(text: string, budget: Budget): Steps<ProtoFile> {
-  const { statements: all, fileOptions, table } = yield* statementsOf(new Tokens(text, budget));
+export function parseFile(text: string): ProtoFile {
+  const { statements: all, fileOptions, table } = statementsOf(new Tokens(text));
   const context = all.flatMap((each) => (CONTEXT.test(each.text) ? each.text.replace(/\s+/g, ' ') : [])).join('');
   if (context.length > MAX_CONTEXT_LENGTH) throw invalidSchema('its syntax, package and features are too long');
   const parse = (statement: Statement) => parseStatement(context, statement);
@@ -40,7 +37,6 @@ export function* parseFile(text: string, budget: Budget): Steps<ProtoFile> {
   const { messageType, enumType, service, extension } = describe([]);
   const types: protobuf.ReflectionObject[] = [];
   for (const statement of all.filter((each) => !CONTEXT.test(each.text))) {
-    if (budget.spend(STEPS_PER_STATEMENT)) yield;
     const { space, imports, weakImports } = parse(statement);
     if (/^import\s+public\b/.test(statement.text)) publicDependency.push(dependency.length);
     if (weakImports !== undefined) weakDependency.push(dependency.length);
@@ -83,31 +79,31 @@ function parseStatement(context: string, { text, line }: Statement) {
 const AN_OPTION = 'an option';
 
 /** The statements at the top level, with placeholders for their options. */
-function* statementsOf(tokens: Tokens) {
+function statementsOf(tokens: Tokens) {
   const statements: Statement[] = [];
   const fileOptions: Option[][] = [];
   const table: Option[][] = [];
   // Moves to the first token.
-  yield* tokens.take();
+  tokens.take();
   tokens.flush();
   while (tokens.next !== '') {
     const { line, next: first } = tokens;
-    const text = yield* statementText(tokens, first === 'option' ? fileOptions : table);
+    const text = statementText(tokens, first === 'option' ? fileOptions : table);
     if (first !== ';') statements.push({ text, line });
   }
   return { statements, fileOptions, table };
 }
 
-function* statementText(tokens: Tokens, table: Option[][]): Steps<string> {
+function statementText(tokens: Tokens, table: Option[][]): string {
   const { line, next: first } = tokens;
   const limit = first === 'enum' ? MAX_ENUM_TOKENS : MAX_TOKENS;
   let [count, depth, previous, text] = [0, 0, ';', ''];
   do {
-    const token = yield* tokens.take();
+    const token = tokens.take();
     text += tokens.flush();
     const isStatement = token === 'option' && ';{}'.includes(previous);
     if (isStatement || token === '[' || (token === ',' && previous === AN_OPTION)) {
-      const option = yield* readOption(tokens, table, isStatement ? '; option ' : ', ', first === 'option');
+      const option = readOption(tokens, table, isStatement ? '; option ' : ', ', first === 'option');
       [count, previous, text] = [count + option.count, AN_OPTION, text + option.text];
     } else [count, previous] = [count + Number(previous !== AN_OPTION), token];
     if (count > limit) throw invalidSchema(`the declaration in line ${line} has more than ${limit} tokens`);
@@ -117,10 +113,10 @@ function* statementText(tokens: Tokens, table: Option[][]): Steps<string> {
 }
 
 /** Adds an option to a table, and returns what protobufjs gets for it. It needs standard options, such as `packed`, itself. */
-function* readOption(tokens: Tokens, table: Option[][], separator: string, isOfFile: boolean) {
+function readOption(tokens: Tokens, table: Option[][], separator: string, isOfFile: boolean) {
   const { next: first, count: before } = tokens;
   const placeholder = `(_${table.length}) = 0`;
-  table.push(yield* tokens.option());
+  table.push(tokens.option());
   const text = tokens.flush();
   if (first === '(') return { text: placeholder + text.replace(/[^\n]+/g, ''), count: TOKENS_PER_CUSTOM_OPTION };
   return { text: isOfFile ? text : placeholder + separator + text, count: tokens.count - before };

@@ -1,6 +1,5 @@
 /** Writes a descriptor as a `.proto` file. Confluent's clients for Python, Go and .NET register descriptors instead of text. */
 import { isUtf8 } from 'node:buffer';
-import type { Budget, Steps } from '../format.ts';
 import {
   camelCase,
   type EnumDescriptor,
@@ -15,7 +14,7 @@ import {
 } from './descriptor.ts';
 import { escaped, type Option, type OptionValue } from './tokens.ts';
 
-export function* printFile(file: FileDescriptor, budget: Budget): Steps<string> {
+export function printFile(file: FileDescriptor): string {
   const { syntax = 'proto2', edition, dependency = [] } = file;
   const [isPublic, isWeak] = [new Set(file.publicDependency), new Set(file.weakDependency)];
   const modifier = (at: number): string => (isPublic.has(at) ? 'public ' : isWeak.has(at) ? 'weak ' : '');
@@ -28,15 +27,14 @@ export function* printFile(file: FileDescriptor, budget: Budget): Steps<string> 
     dependency.map((path, at) => `import ${modifier(at)}${JSON.stringify(path)};`),
     optionLines(file.options),
   ];
-  for (const each of file.messageType ?? []) blocks.push(yield* message(each, syntax, budget));
+  for (const each of file.messageType ?? []) blocks.push(message(each, syntax));
   blocks.push(...(file.enumType ?? []).map(enumeration), extensions(file.extension, syntax));
   blocks.push(...(file.service ?? []).map(service));
   return `${blocks.flatMap((lines) => (lines.length === 0 ? [] : lines.join('\n'))).join('\n\n')}\n`;
 }
 
-function* message(type: MessageDescriptor, syntax: string, budget: Budget): Steps<string[]> {
+function message(type: MessageDescriptor, syntax: string): string[] {
   const { field: fields = [], nestedType = [], oneofDecl = [] } = type;
-  if (budget.spend(1 + fields.length * (1 + (nestedType.length + oneofDecl.length) / 64))) yield;
   const lines = [...optionLines(type.options), ...reserved(type, 1)];
   const entries = new Set<MessageDescriptor>();
   // Values name a nested message by its position, which `map<>` would change for those after its entry.
@@ -49,7 +47,7 @@ function* message(type: MessageDescriptor, syntax: string, budget: Budget): Step
     const group = nestedType.find(({ name }) => each.type === 'TYPE_GROUP' && typeName.endsWith(`.${name}`));
     if (group !== undefined) {
       entries.add(group);
-      const [, ...body] = yield* message(group, syntax, budget);
+      const [, ...body] = message(group, syntax);
       lines.push(`${labelOf(each)} group ${group.name} = ${each.number} {`, ...body);
     } else if (entry !== undefined) {
       entries.add(entry);
@@ -64,7 +62,7 @@ function* message(type: MessageDescriptor, syntax: string, budget: Budget): Step
     }
   }
   lines.push(...ranges('extensions', type.extensionRange, 1), ...extensions(type.extension, syntax));
-  for (const each of nestedType) if (!entries.has(each)) lines.push('', ...(yield* message(each, syntax, budget)));
+  for (const each of nestedType) if (!entries.has(each)) lines.push('', ...message(each, syntax));
   for (const each of type.enumType ?? []) lines.push('', ...enumeration(each));
   return block(`message ${type.name}`, lines);
 }

@@ -1,6 +1,6 @@
 import protobuf from 'protobufjs';
 import { invalidValue } from '../../errors.ts';
-import { Budget, type Incompatibility, type ParsedSchema, type Source, type Steps } from '../format.ts';
+import type { Incompatibility, ParsedSchema, Source } from '../format.ts';
 import { parseValue } from '../json-tree.ts';
 import { protobufProblems } from './compatibility.ts';
 import { decodeProtobuf } from './decode.ts';
@@ -16,38 +16,32 @@ import { BUILT_IN_OPTIONS } from './standard-imports.ts';
 /** `BUILT_IN_OPTIONS`, linked once and then only read. */
 let builtIn: Linker | undefined;
 
-export function* parseProtobuf({ text: given, references }: Source): Steps<ParsedSchema> {
-  const budget = new Budget();
-  builtIn ??= (yield* linked(BUILT_IN_OPTIONS, [], new Budget())).linker;
+export function parseProtobuf({ text: given, references }: Source): ParsedSchema {
+  builtIn ??= linked(BUILT_IN_OPTIONS, []).linker;
   const isDescriptor = /^[A-Za-z0-9+/]+={0,2}$/.test(given);
-  const text = isDescriptor ? yield* textOf(decodeDescriptor(given), references, builtIn, budget) : given;
-  const { file, linker } = yield* linked(text, references, budget);
-  const options = new OptionCodec([linker, builtIn], budget);
-  yield* options.encodeAll(file);
-  return new ProtobufSchema(text, file, linker, options.skipped, yield* identityOf(file, options.skipped, false));
+  const text = isDescriptor ? textOf(decodeDescriptor(given), references, builtIn) : given;
+  const { file, linker } = linked(text, references);
+  const options = new OptionCodec([linker, builtIn]);
+  options.encodeAll(file);
+  return new ProtobufSchema(text, file, linker, options.skipped, identityOf(file, options.skipped, false));
 }
 
-function* linked(text: string, references: Source['references'], budget: Budget) {
-  const parsed = yield* parseFile(text, budget);
-  const linker = new Linker(references, budget);
-  yield* linker.link(parsed);
+function linked(text: string, references: Source['references']) {
+  const parsed = parseFile(text);
+  const linker = new Linker(references);
+  linker.link(parsed);
   return { file: parsed.descriptor, linker };
 }
 
 /** A descriptor has only the numbers of custom options. Their names are known once the rest of it has been linked. */
-function* textOf(
-  file: FileDescriptor,
-  references: Source['references'],
-  standard: Linker,
-  budget: Budget,
-): Steps<string> {
-  const options = new OptionCodec([standard], budget);
-  yield* options.decodeAll(file);
-  const text = yield* printFile(file, budget);
+function textOf(file: FileDescriptor, references: Source['references'], standard: Linker): string {
+  const options = new OptionCodec([standard]);
+  options.decodeAll(file);
+  const text = printFile(file);
   if (options.skipped.length === 0) return text;
-  const { linker } = yield* linked(text, references, budget);
-  yield* new OptionCodec([linker, standard], budget).decodeAll(file);
-  return yield* printFile(file, budget);
+  const { linker } = linked(text, references);
+  new OptionCodec([linker, standard]).decodeAll(file);
+  return printFile(file);
 }
 
 function withEntriesLast(message: MessageDescriptor): MessageDescriptor {
@@ -75,23 +69,23 @@ class ProtobufSchema implements ParsedSchema {
     this.#root = root;
   }
 
-  *normalized() {
+  normalized() {
     // Clients that normalize do not count the entries of maps when they name a nested message by its position.
     const isShifted = [...scopesIn(this.file)].some(([, { nestedType = [] }]) =>
       nestedType.some((each, at) => !isMapEntry(each) && isMapEntry(nestedType[at - 1])),
     );
     const messageType = (this.file.messageType ?? []).map(withEntriesLast);
-    const text = isShifted ? yield* printFile({ ...this.file, messageType }, new Budget()) : this.text;
-    return { text, identity: yield* identityOf(this.file, this.#skippedOptions, true) };
+    const text = isShifted ? printFile({ ...this.file, messageType }) : this.text;
+    return { text, identity: identityOf(this.file, this.#skippedOptions, true) };
   }
 
   fieldNames(): string[] {
     return (this.file.messageType ?? []).flatMap(({ field = [] }) => field.map(({ name = '' }) => name));
   }
 
-  problemsReading(writer: ParsedSchema, budget: Budget): Steps<Incompatibility[]> {
+  problemsReading(writer: ParsedSchema): Incompatibility[] {
     if (!(writer instanceof ProtobufSchema)) throw new TypeError('the schemas have different formats');
-    return protobufProblems(this, writer, budget);
+    return protobufProblems(this, writer);
   }
 
   serialized(): string {

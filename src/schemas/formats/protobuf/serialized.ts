@@ -3,7 +3,6 @@ import { createHash } from 'node:crypto';
 import { createRequire } from 'node:module';
 import protobuf from 'protobufjs';
 import { invalidSchema, messageOf } from '../../errors.ts';
-import type { Steps } from '../format.ts';
 import {
   type EnumDescriptor,
   type FieldDescriptor,
@@ -16,7 +15,6 @@ import {
 
 const require = createRequire(import.meta.url);
 
-/** A descriptor is decoded without a pause. */
 const MAX_DESCRIPTOR_LENGTH = 256 * 1024;
 
 /** `descriptor.proto` with `optionBytes` instead of `options`, since protobufjs would drop the custom ones. */
@@ -53,17 +51,15 @@ export function encodeDescriptor(file: FileDescriptor, missing: ReadonlySet<stri
  * @param skipped the options that have no bytes
  * @param isNormalized also ignores the order of fields, enum values and ranges, and whether the entry of a map is spelled out
  */
-export function* identityOf(file: FileDescriptor, skipped: readonly string[], isNormalized: boolean): Steps<string> {
+export function identityOf(file: FileDescriptor, skipped: readonly string[], isNormalized: boolean): string {
   const { messageType = [], enumType = [], ...rest } = withImports(file, [...new Set(file.dependency)].sort());
   const digest = createHash('sha256').update(JSON.stringify(skipped.toSorted()));
   const add = (part: FileDescriptor) => digest.update(bytesOf(part));
   add(isNormalized ? { ...rest, extension: byNumber(rest.extension) } : rest);
   for (const each of messageType) {
-    yield;
     add({ messageType: [isNormalized ? normalizedMessage(each) : withOneofsLast(each)] });
   }
   for (const each of enumType) {
-    yield;
     add({ enumType: [isNormalized ? normalizedEnum(each) : each] });
   }
   return digest.digest('base64');

@@ -1,6 +1,6 @@
 /** Reads the tokens of a `.proto` file, and the options in it. protobufjs loses repeated values, escapes and digits of options. */
 import { invalidSchema, type RegistryError } from '../../errors.ts';
-import type { Budget, Steps } from '../format.ts';
+import { checkDepth } from '../format.ts';
 
 /** A name or a number as it was written, the bytes of a string, or the fields of a message. */
 export type OptionValue = string | Buffer | Option[];
@@ -25,21 +25,18 @@ export class Tokens {
   /** How many were taken. */
   count = 0;
   readonly #source: string;
-  readonly #budget: Budget;
   #at = 0;
   #text = '';
 
-  constructor(source: string, budget: Budget) {
+  constructor(source: string) {
     this.#source = source;
-    this.#budget = budget;
   }
 
-  *take(): Steps<string> {
+  take(): string {
     const taken = this.next;
     this.#text += taken;
     this.count++;
     for (let space = this.#match(SPACE); ; space = this.#match(SPACE)) {
-      if (this.#budget.spend()) yield;
       if (space === '') break;
       const breaks = space.replace(/[^\n]+/g, '');
       this.line += breaks.length;
@@ -59,65 +56,65 @@ export class Tokens {
   }
 
   /** Reads `name = value`. A list gives one option for each item. */
-  *option(): Steps<Option[]> {
+  option(): Option[] {
     const path: string[] = [];
-    while (!(yield* this.#skip('='))) {
-      if (yield* this.#skip('(')) path.push(`[${yield* this.#name(')')}]`);
-      else if (isWord(this.next)) path.push(...(yield* this.take()).split('.').filter(Boolean));
+    while (!this.#skip('=')) {
+      if (this.#skip('(')) path.push(`[${this.#name(')')}]`);
+      else if (isWord(this.next)) path.push(...this.take().split('.').filter(Boolean));
       else throw this.#unexpected();
-      this.#budget.spend(1, path.length);
+      checkDepth(path.length);
     }
     const last = path.pop();
     if (last === undefined) throw this.#unexpected();
-    const innermost = yield* this.#values(last, path.length);
+    const innermost = this.#values(last, path.length);
     return path.reduceRight((value, name): Option[] => [{ name, value }], innermost);
   }
 
-  *#values(name: string, depth: number): Steps<Option[]> {
-    if (!(yield* this.#skip('['))) return [{ name, value: yield* this.#value(depth) }];
+  #values(name: string, depth: number): Option[] {
+    if (!this.#skip('[')) return [{ name, value: this.#value(depth) }];
     const options: Option[] = [];
-    while (!(yield* this.#skip(']'))) {
-      options.push({ name, value: yield* this.#value(depth) });
-      yield* this.#skip(',');
+    while (!this.#skip(']')) {
+      options.push({ name, value: this.#value(depth) });
+      this.#skip(',');
     }
     return options;
   }
 
-  *#value(depth: number): Steps<OptionValue> {
-    this.#budget.spend(1, depth);
-    if (yield* this.#skip('{')) return yield* this.#message('}', depth + 1);
-    if (yield* this.#skip('<')) return yield* this.#message('>', depth + 1);
-    if (isWord(this.next)) return yield* this.take();
+  #value(depth: number): OptionValue {
+    checkDepth(depth);
+    if (this.#skip('{')) return this.#message('}', depth + 1);
+    if (this.#skip('<')) return this.#message('>', depth + 1);
+    if (isWord(this.next)) return this.take();
     const parts: Buffer[] = [];
-    while (/^(["']).*\1$/s.test(this.next)) parts.push(unescaped((yield* this.take()).slice(1, -1)));
+    while (/^(["']).*\1$/s.test(this.next)) parts.push(unescaped(this.take().slice(1, -1)));
     if (parts.length === 0) throw this.#unexpected();
     return Buffer.concat(parts);
   }
 
   /** In Protobuf's text format. */
-  *#message(end: string, depth: number): Steps<Option[]> {
+  #message(end: string, depth: number): Option[] {
     const fields: Option[][] = [];
-    while (!(yield* this.#skip(end))) {
+    while (!this.#skip(end)) {
       if (this.next !== '[' && !isWord(this.next)) throw this.#unexpected();
-      const name = (yield* this.#skip('[')) ? `[${yield* this.#name(']')}]` : yield* this.take();
-      yield* this.#skip(':');
-      fields.push(yield* this.#values(name, depth));
-      if (!(yield* this.#skip(','))) yield* this.#skip(';');
+      const name = this.#skip('[') ? `[${this.#name(']')}]` : this.take();
+      this.#skip(':');
+      fields.push(this.#values(name, depth));
+      if (!this.#skip(',')) this.#skip(';');
     }
     return fields.flat();
   }
 
-  *#name(end: string): Steps<string> {
+  #name(end: string): string {
     let name = '';
-    while (!(yield* this.#skip(end))) {
+    while (!this.#skip(end)) {
       if ((this.next !== '/' && !isWord(this.next)) || name.length > MAX_NAME_LENGTH) throw this.#unexpected();
-      name += yield* this.take();
+      name += this.take();
     }
     return name;
   }
 
-  *#skip(token: string): Steps<boolean> {
-    return this.next === token && (yield* this.take()) === token;
+  #skip(token: string): boolean {
+    return this.next === token && this.take() === token;
   }
 
   #match(sticky: RegExp): string {
