@@ -1,6 +1,6 @@
 import type { FastifyRequest } from 'fastify';
 import type { Broker } from '../broker/broker.ts';
-import { clusterForbidden } from '../handlers/access/access.ts';
+import { clusterForbidden, topicForbidden } from '../handlers/access/access.ts';
 import { AclOperation, CLUSTER_NAME, ResourceType } from '../metadata/image/acls.ts';
 import { javaAddress } from '../platform/network/ip-address.ts';
 import type { HttpContext } from './context.ts';
@@ -21,13 +21,34 @@ export function checkMayDescribeCluster(
 export function checkMayDoToCluster(
   request: FastifyRequest,
   context: Pick<HttpContext, 'loginOf'>,
-  { authorizer, audit }: Pick<Broker, 'authorizer' | 'audit'>,
+  broker: Pick<Broker, 'authorizer' | 'audit'>,
   operation: (typeof AclOperation)['DESCRIBE' | 'ALTER'],
 ): void {
+  if (!isAllowed(request, context, broker, operation, ResourceType.CLUSTER, CLUSTER_NAME)) throw clusterForbidden();
+}
+
+/** Throws TOPIC_AUTHORIZATION_FAILED. */
+export function checkMayWriteTopic(
+  request: FastifyRequest,
+  context: Pick<HttpContext, 'loginOf'>,
+  broker: Pick<Broker, 'authorizer' | 'audit'>,
+  topic: string,
+): void {
+  if (!isAllowed(request, context, broker, AclOperation.WRITE, ResourceType.TOPIC, topic)) throw topicForbidden(topic);
+}
+
+function isAllowed(
+  request: FastifyRequest,
+  context: Pick<HttpContext, 'loginOf'>,
+  { authorizer, audit }: Pick<Broker, 'authorizer' | 'audit'>,
+  operation: number,
+  resourceType: number,
+  name: string,
+): boolean {
   const host = javaAddress(request.socket.remoteAddress ?? '');
   const requester = { principal: context.loginOf(request).principal, host };
-  const decision = authorizer?.decide(requester, operation, ResourceType.CLUSTER, CLUSTER_NAME);
-  if (decision === undefined || decision.isAllowed) return;
+  const decision = authorizer?.decide(requester, operation, resourceType, name);
+  if (decision === undefined || decision.isAllowed) return true;
   audit?.refusedRoute(`${request.method} ${request.routeOptions.url}`, requester, decision);
-  throw clusterForbidden();
+  return false;
 }

@@ -51,6 +51,8 @@ export interface HttpContext {
   readonly idempotence: Idempotence<UnfinishedProduce>;
   /** The long operation of this broker, such as a balance. */
   readonly operations: OperationRunner;
+  /** Throws TOPIC_AUTHORIZATION_FAILED. For routes that would do costly work before their Produce request is refused. */
+  checkMayWrite(request: FastifyRequest, topic: string): void;
   /** The schema registry of this broker. Its code is loaded with the first call. */
   schemaRegistry(): Promise<SchemaRegistry>;
   /** Calls `forget` when the broker is reset. The reset waits for it. */

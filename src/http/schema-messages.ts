@@ -70,6 +70,7 @@ export async function encoded(
   if (context.config.schemaRegistry === 'off') {
     throw new KafkaError('INVALID_REQUEST', 'schemas cannot be used: this broker has schema.registry=off');
   }
+  context.checkMayWrite(request, choices.topic);
   const owner = context.poolClientOf(request);
   return holdingShare(request, context, async () => {
     const { SchemaValues } = await import('../schemas/load.ts');

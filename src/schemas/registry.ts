@@ -69,13 +69,15 @@ export class SchemaRegistry {
 
   /**
    * Adds a version to a subject, unless it has the schema already. Resolves with the version.
+   * @param checkMayWrite throws before a new schema is compared with others
    */
-  async register(cluster: Cluster, request: SchemaRequest): Promise<SchemaVersion> {
+  async register(cluster: Cluster, request: SchemaRequest, checkMayWrite?: () => void): Promise<SchemaVersion> {
     checkSubject(request.subject);
     // Producers register their schemas at each start. They do not wait for changes of others, and need no permission to write.
     const state = await this.store.read(cluster);
     const known = await this.registered(state, request);
     if (known !== undefined) return known;
+    checkMayWrite?.();
     // A dry run, so that a schema that exceeds the sandbox's limits does not delay the changes of others.
     await this.#decide(state, request);
     return this.store.change(cluster, (current) => this.#decide(current, { ...request, owner: CHANGES_OWNER }));

@@ -260,6 +260,30 @@ describe('ways in', () => {
     expect((await alice('POST /subjects/a/versions', V2)).body.id).toBe(2);
   });
 
+  test('permissions are checked before a value is encoded, and before a schema is parsed or compared', async () => {
+    const http = await startSasl(WITH_ACLS);
+    const [alice, bob] = [registryAt(http.url, { authorization: ALICE }), registryAt(http.url, { authorization: BOB })];
+    // Each of these fails in another way once the work has been done.
+    const check = () => alice('POST /compatibility/subjects/a/versions', { schema: '{' });
+    const register = () => alice('POST /subjects/a/versions', { schema: '"int"' });
+    const body = { topic: 't', value: '{', valueSchema: { id: 1 } };
+    const once = registryAt(http.url, { authorization: ALICE, 'idempotency-key': 'k' });
+    await allowAlice(http, [[ResourceType.TOPIC, '_schemas', AclOperation.DESCRIBE]]);
+    expect.soft((await check()).status).toBe(403);
+    await bob('POST /subjects/a/versions', V1);
+    await allowAlice(http, [[ResourceType.TOPIC, '_schemas', AclOperation.READ]]);
+    expect((await check()).status).toBe(422);
+    expect.soft((await register()).status).toBe(403);
+    expect.soft((await alice('POST /produce', body)).status).toBe(403);
+    expect.soft((await once('POST /produce', body)).status).toBe(403);
+    await allowAlice(http, [
+      [ResourceType.TOPIC, '_schemas', AclOperation.WRITE],
+      [ResourceType.TOPIC, 't', AclOperation.WRITE],
+    ]);
+    expect((await register()).status).toBe(409);
+    expect((await alice('POST /produce', body)).status).toBe(400);
+  });
+
   test('quotas apply', async () => {
     const values = { producer_byte_rate: 1 };
     await registryAt(broker.httpUrl, { 'content-type': 'application/json' })('PATCH /quotas', {

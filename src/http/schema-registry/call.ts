@@ -197,6 +197,10 @@ export class Call {
     return this.#context.config.schemaRegistry === 'read-only';
   }
 
+  checkMayWrite(): void {
+    this.#context.checkMayWrite(this.#request, this.#context.config.schemaRegistryTopic);
+  }
+
   change<T>(decide: (state: RegistryState) => Decision<T>): Promise<T> {
     if (this.isReadOnly) throw readOnly();
     return this.registry.store.change(this.cluster, decide);

@@ -79,7 +79,7 @@ async function register(call: Call) {
   const { registry, schemaRequest } = call;
   const stored = call.isReadOnly
     ? await registry.registered(await call.read(), schemaRequest)
-    : await registry.register(call.cluster, schemaRequest);
+    : await registry.register(call.cluster, schemaRequest, () => call.checkMayWrite());
   if (stored === undefined) throw readOnly();
   return call.query('format') === undefined ? shownVersion(stored) : call.shown(await call.read(), stored);
 }

@@ -20,11 +20,13 @@ const SPREAD_MS = 2000;
 export async function topicIdOf(cluster: Cluster, name: string): Promise<string | null> {
   const body = { topics: [{ name }], allowAutoTopicCreation: false, includeTopicAuthorizedOperations: true };
   const topic = (await (await cluster.any()).send(METADATA, body)).topics[0]!;
-  if (topic.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) return null;
-  if (topic.errorCode !== ErrorCode.TOPIC_AUTHORIZATION_FAILED) throwIfFailed(topic, `topic ${name}`);
-  if (topic.errorCode !== ErrorCode.NONE || (topic.topicAuthorizedOperations & MAY_READ) === 0) {
+  const isMissing = topic.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
+  const isForbidden = topic.errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED;
+  if (!isMissing && !isForbidden) throwIfFailed(topic, `topic ${name}`);
+  if (isForbidden || (topic.topicAuthorizedOperations & MAY_READ) === 0) {
     throw new KafkaError('TOPIC_AUTHORIZATION_FAILED', `schemas need the permission to read the topic ${name}`);
   }
+  if (isMissing) return null;
   if (topic.partitions.length === 1) return String(topic.topicId);
   const why = `${name} has ${topic.partitions.length} partitions, and the order of schemas needs a single one`;
   throw new RegistryError('STORE_ERROR', why);
