@@ -2,6 +2,7 @@
  * Creates topics as the principal of a client, in the background: the internal topics of streams groups. Members repeat their wish
  * with each heartbeat, so a topic is requested once at a time, and a failure is kept for a while and reported.
  */
+import { LRUCache } from 'lru-cache';
 import { ErrorCode, errorName, toKafkaError } from '../../protocol/errors.ts';
 import { createTopicsRequest, createTopicsResponse } from '../../protocol/schema/19-create-topics.ts';
 import type { ClientTopicCreation, FailedCreation } from '../handlers/context.ts';
@@ -16,8 +17,9 @@ const CREATE_TOPICS = { request: createTopicsRequest, response: createTopicsResp
 /** Every controller of KRaft serves it. */
 const VERSION = 7;
 const TIMEOUT_MS = 30_000;
-/** Beyond this number, the oldest failures are forgotten. */
-const MAX_FAILURES = 10_000;
+const MAX_FAILURES_BYTES = 8 * 1024 * 1024;
+/** The estimated memory of a failure without its strings. */
+const FAILURE_BYTES = 200;
 
 export class ClientTopics implements ClientTopicCreation {
   readonly #controller: Pick<ControllerChannel, 'forward'>;
@@ -25,8 +27,11 @@ export class ClientTopics implements ClientTopicCreation {
   readonly #logger: Logger;
   readonly #warnings: RepeatedWarnings;
   readonly #underWay = new Set<string>();
-  /** By name, the oldest first. */
-  readonly #failures = new Map<string, FailedCreation & { readonly untilMs: number }>();
+  /** By topic name. */
+  readonly #failures = new LRUCache<string, FailedCreation & { readonly untilMs: number }>({
+    maxSize: MAX_FAILURES_BYTES,
+    sizeCalculation: ({ name, message }) => FAILURE_BYTES + 2 * (name.length + message.length),
+  });
 
   constructor(controller: Pick<ControllerChannel, 'forward'>, clock: Clock, logger: Logger) {
     this.#controller = controller;
@@ -55,7 +60,6 @@ export class ClientTopics implements ClientTopicCreation {
     }
     const untilMs = this.#clock.monotonic() + retryAfterMs;
     for (const { name, message } of failures) {
-      if (this.#failures.size >= MAX_FAILURES) this.#failures.delete(this.#failures.keys().next().value!);
       this.#failures.set(name, { name, message, untilMs });
       this.#warnings.warn('failed', (leftOut) =>
         this.#logger.warn(

@@ -4,7 +4,10 @@
  * - a matching DENY wins over a matching ALLOW;
  * - a resource without ACLs is open to everyone or to nobody (`allow.everyone.if.no.acl.found`).
  */
+
+import { LRUCache } from 'lru-cache';
 import { KafkaError } from '../../protocol/errors.ts';
+import { textKey } from '../collections/safe-keys.ts';
 import { type Acl, AclOperation, AclPermission, PatternType, WILDCARD } from '../metadata/image/acls.ts';
 import { AclIndex } from './acl-index.ts';
 import { type Principal, principalName } from './principal.ts';
@@ -43,14 +46,19 @@ const IMPLIED_BY: ReadonlyMap<number, readonly number[]> = new Map([
   [AclOperation.DESCRIBE_CONFIGS, [AclOperation.ALTER_CONFIGS]],
 ]);
 
-/** Cached decisions. The cache is cleared when the ACLs change or when it is full. */
-const MOST_DECISIONS = 16_384;
+const MAX_DECISIONS_BYTES = 8 * 1024 * 1024;
+/** The estimated memory of a cached decision without its strings. */
+const DECISION_BYTES = 200;
 
 export class Authorizer {
   readonly #options: AuthorizerOptions;
   #acls: ReadonlyMap<string, Acl> | undefined;
   #index = new AclIndex([]);
-  readonly #decisions = new Map<string, AccessDecision>();
+  /** Cleared when the ACLs change. */
+  readonly #decisions = new LRUCache<string, AccessDecision>({
+    maxSize: MAX_DECISIONS_BYTES,
+    sizeCalculation: ({ name }, key) => DECISION_BYTES + 2 * (key.length + name.length),
+  });
 
   constructor(options: AuthorizerOptions) {
     this.#options = options;
@@ -65,10 +73,9 @@ export class Authorizer {
     if (this.#options.superUsers.has(principal))
       return { isAllowed: true, operation, resourceType, name, by: 'super.users' };
     this.#follow();
-    const key = `${resourceType} ${operation} ${requester.host} ${principal.length} ${principal} ${name}`;
+    const key = textKey(`${resourceType} ${operation} ${requester.host} ${principal.length} ${principal} ${name}`);
     let decision = this.#decisions.get(key);
     if (decision === undefined) {
-      if (this.#decisions.size >= MOST_DECISIONS) this.#decisions.clear();
       decision = this.#decide(requester, principal, operation, resourceType, name);
       this.#decisions.set(key, decision);
     }

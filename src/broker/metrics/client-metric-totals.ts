@@ -15,10 +15,12 @@ export interface ClientSample {
 
 /** Further series are ignored, since any client could create any number. */
 const MOST_SERIES = 100_000;
+const MAX_SERIES_BYTES = 128 * 1024 * 1024;
 
 export class ClientMetricTotals {
   readonly #byInstance = new Map<string, Map<string, ClientSample>>();
   #series = 0;
+  #bytes = 0;
 
   add(clientInstanceId: string, measured: readonly Measured[]): void {
     const ofInstance = this.#byInstance.get(clientInstanceId) ?? new Map<string, ClientSample>();
@@ -27,8 +29,9 @@ export class ClientMetricTotals {
       const key = JSON.stringify([name, ...[...attributes].sort()]);
       const before = ofInstance.get(key);
       if (before === undefined) {
-        if (this.#series >= MOST_SERIES) continue;
+        if (this.#series >= MOST_SERIES || this.#bytes + bytesOf(key) > MAX_SERIES_BYTES) continue;
         this.#series++;
+        this.#bytes += bytesOf(key);
       }
       const total = isDelta ? (before?.value ?? 0) + value : value;
       ofInstance.set(key, { clientInstanceId, name, kind, attributes, value: total });
@@ -37,10 +40,16 @@ export class ClientMetricTotals {
 
   forget(clientInstanceId: string): void {
     this.#series -= this.#byInstance.get(clientInstanceId)?.size ?? 0;
+    for (const key of this.#byInstance.get(clientInstanceId)?.keys() ?? []) this.#bytes -= bytesOf(key);
     this.#byInstance.delete(clientInstanceId);
   }
 
   *samples(): Generator<ClientSample> {
     for (const ofInstance of this.#byInstance.values()) yield* ofInstance.values();
   }
+}
+
+/** A series has its name and attributes twice: in its key and in its sample. */
+function bytesOf(key: string): number {
+  return 4 * key.length;
 }

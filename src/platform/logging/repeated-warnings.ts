@@ -1,7 +1,10 @@
+import { LRUCache } from 'lru-cache';
 import type { Clock } from '../clock.ts';
 
 const INTERVAL_MS = 60_000;
-const MOST_SUBJECTS = 100;
+const MAX_SUBJECTS_BYTES = 64 * 1024;
+/** The estimated memory of an entry without its key. */
+const SUBJECT_BYTES = 600;
 
 interface Subject {
   readonly warnedMs: number;
@@ -11,8 +14,11 @@ interface Subject {
 /** Limits warnings that clients can cause repeatedly: one a minute for each subject. */
 export class RepeatedWarnings {
   readonly #clock: Clock;
-  /** The subject with the oldest warning first. */
-  readonly #subjects = new Map<string, Subject>();
+  readonly #subjects = new LRUCache<string, Subject>({
+    maxSize: MAX_SUBJECTS_BYTES,
+    // An entry that did not fit would be dropped, and its warning repeated without a limit.
+    sizeCalculation: (_, subject) => Math.min(SUBJECT_BYTES + 2 * subject.length, MAX_SUBJECTS_BYTES),
+  });
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -26,12 +32,7 @@ export class RepeatedWarnings {
       last.leftOut++;
       return;
     }
-    this.#subjects.delete(subject);
     this.#subjects.set(subject, { warnedMs: nowMs, leftOut: 0 });
-    for (const oldest of this.#subjects.keys()) {
-      if (this.#subjects.size <= MOST_SUBJECTS) break;
-      this.#subjects.delete(oldest);
-    }
     warn(last?.leftOut ?? 0);
   }
 }

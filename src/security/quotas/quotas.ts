@@ -2,6 +2,9 @@
  * Enforces the client quotas of the metadata on one node (KIP-13, 124, 219, 599, 612; ADR 0056). Corresponds to Kafka's
  * `ClientQuotaManager`s. While no quota is set, a request costs one comparison.
  */
+
+import { LRUCache } from 'lru-cache';
+import { textKey } from '../../collections/safe-keys.ts';
 import type { Windows } from '../../collections/sampled-rate.ts';
 import type { MetadataImage } from '../../metadata/image/image.ts';
 import type { Clock } from '../../platform/clock.ts';
@@ -25,6 +28,8 @@ export interface QuotasOptions {
 
 /** Clients choose their ids, so the least recently used budgets are forgotten above this number. */
 const MOST_BUDGETS = 10_000;
+/** The limit for the names in all budgets. */
+const MAX_NAMES_BYTES = 16 * 1024 * 1024;
 /** Longer client ids share the budget of their beginning. */
 const MOST_NAME_CHARS = 255;
 /** Unused budgets are forgotten after this time, as in Kafka. */
@@ -34,8 +39,7 @@ export class Quotas implements Budgets {
   readonly clock: Clock;
   readonly #options: QuotasOptions;
   readonly #warnings: RepeatedWarnings;
-  /** The least recently used first. */
-  readonly #budgets = new Map<string, Budget>();
+  readonly #budgets = new LRUCache<string, Budget>({ max: MOST_BUDGETS, maxSize: MAX_NAMES_BYTES });
   #quotas: MetadataImage['clientQuotas'] = new Map();
   #rules = new QuotaRules([]);
   #image: (() => Pick<MetadataImage, 'clientQuotas'>) | undefined;
@@ -95,7 +99,7 @@ export class Quotas implements Budgets {
     const rules = this.#currentRules();
     const nowMs = this.clock.monotonic();
     this.#forgetUnused(nowMs);
-    return [...this.#budgets.values()].flatMap((budget) => {
+    return [...this.#budgets.values()].reverse().flatMap((budget) => {
       const { kind, owner } = budget;
       const rule = kind === 'connection_creation_rate' ? undefined : rules.find(kind, owner.user, owner.clientId);
       const ofAddress =
@@ -143,24 +147,22 @@ export class Quotas implements Budgets {
       this.#forgetUnused(nowMs);
       const { windows, mutationWindows } = this.#options;
       budget = new Budget(kind, owner, limit, kind === 'controller_mutation_rate' ? mutationWindows : windows, nowMs);
+      // A slice of the client ID keeps all of it in memory.
+      this.#budgets.set(key, budget, { size: 2 * (key.length + user.length + clientId.length) });
     }
     budget.limit = limit;
     budget.usedMs = nowMs;
-    this.#budgets.delete(key);
-    this.#budgets.set(key, budget);
     return budget;
   }
 
   #forgetUnused(nowMs: number): void {
-    for (const [key, { usedMs }] of this.#budgets) {
-      if (this.#budgets.size < MOST_BUDGETS && nowMs - usedMs < UNUSED_MS) return;
-      this.#budgets.delete(key);
-    }
+    const oldest = () => this.#budgets.rvalues().next().value;
+    while (nowMs - (oldest()?.usedMs ?? nowMs) >= UNUSED_MS) this.#budgets.pop();
   }
 }
 
 function keyOf(kind: QuotaKind, { user, clientId, ip }: BudgetOwner): string {
-  return `${kind} ${ip} ${user.length} ${user} ${clientId}`;
+  return textKey(`${kind} ${ip} ${user.length} ${user} ${clientId}`);
 }
 
 function described({ user, clientId, ip }: BudgetOwner): string {

@@ -1,10 +1,14 @@
 /** Logins with `Authorization: Bearer` (RFC 6750), checked as by a listener with OAUTHBEARER. */
+
 import { createHash } from 'node:crypto';
+import { LRUCache } from 'lru-cache';
 import type { Clock } from '../../platform/clock.ts';
 import { type HttpLogins, type Login, SaslFailure } from './mechanism.ts';
 import { InvalidToken, type TokenCheck } from './oauth-server.ts';
 
-const MOST_KNOWN = 1024;
+const MAX_KNOWN_BYTES = 1024 * 1024;
+/** The estimated memory of an entry without the user's name. */
+const ENTRY_BYTES = 500;
 /** After this time a token's signature is checked again, since its key may have been withdrawn. */
 const KNOWN_MS = 60_000;
 
@@ -13,8 +17,11 @@ export class TokenLogins implements HttpLogins {
   readonly challenge = 'Bearer realm="Samsa"';
   readonly #check: TokenCheck;
   readonly #clock: Pick<Clock, 'now'>;
-  /** By the token's digest, the oldest first. */
-  readonly #known = new Map<string, { readonly login: Login; readonly untilMs: number }>();
+  /** By the token's digest. */
+  readonly #known = new LRUCache<string, { readonly login: Login; readonly untilMs: number }>({
+    maxSize: MAX_KNOWN_BYTES,
+    sizeCalculation: ({ login }) => ENTRY_BYTES + 2 * login.principal.name.length,
+  });
 
   constructor(check: TokenCheck, clock: Pick<Clock, 'now'>) {
     this.#check = check;
@@ -31,10 +38,7 @@ export class TokenLogins implements HttpLogins {
       throw cause instanceof InvalidToken ? new SaslFailure(cause.message, { toClient: cause.message, cause }) : cause;
     });
     const login = { principal, holds: () => this.#clock.now() < expiresAtMs };
-    const digest = digestOf(token);
-    this.#known.delete(digest);
-    this.#known.set(digest, { login, untilMs: this.#clock.now() + KNOWN_MS });
-    if (this.#known.size > MOST_KNOWN) this.#known.delete(this.#known.keys().next().value!);
+    this.#known.set(digestOf(token), { login, untilMs: this.#clock.now() + KNOWN_MS });
     return login;
   }
 }
