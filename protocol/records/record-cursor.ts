@@ -102,6 +102,20 @@ export class RecordCursor {
     return 1 + (uvarint(this.#bytes, this.#headersAt) >>> 1);
   }
 
+  /** The size in bytes of the current record's longest header key. */
+  get longestHeaderKey(): number {
+    const bytes = this.#bytes;
+    let longest = 0;
+    for (let at = behindVarint(bytes, this.#headersAt); at < this.end; ) {
+      const keyBytes = uvarint(bytes, at) >>> 1;
+      longest = Math.max(longest, keyBytes);
+      at = behindVarint(bytes, at) + keyBytes;
+      const value = uvarint(bytes, at);
+      at = behindVarint(bytes, at) + (isNegative(value) ? 0 : value >>> 1);
+    }
+    return longest;
+  }
+
   /** The current record's size, as it stands before the record. */
   get sizeInBytes(): number {
     return this.end - behindVarint(this.#bytes, this.start);

@@ -2,11 +2,13 @@
  * Parses JSON bodies. `curl -d` sends JSON with the type of forms (`application/x-www-form-urlencoded`), which is
  * accepted as well. Web pages of other origins can send that type without a preflight request; `Origins` refuses them.
  */
+
 import { isUtf8 } from 'node:buffer';
-import type { FastifyBodyParser, FastifyInstance, FastifyRequest } from 'fastify';
+import { errorCodes, type FastifyBodyParser, type FastifyInstance, type FastifyRequest } from 'fastify';
 import { KafkaError } from '../../protocol/errors.ts';
 import { keepJsonValues } from './json-values.ts';
 import { type Problem, problem } from './problem.ts';
+import { InvalidJsonRequest, type KeepText, parseRequestJson } from './request-json.ts';
 
 /** Fastify's error codes for unreadable bodies. */
 const WHY_UNREAD: Readonly<Record<string, string>> = {
@@ -18,32 +20,34 @@ export function acceptJsonOfCurl(app: FastifyInstance): void {
   // Fastify's own parsers accept text as a body, and refuse an empty body that a client declares as JSON.
   app.removeContentTypeParser(['application/json', 'text/plain']);
   const types = ['application/json', 'application/x-www-form-urlencoded'];
-  app.addContentTypeParser(types, { parseAs: 'buffer' }, jsonParser(app, keepJsonValues));
+  app.addContentTypeParser(types, { parseAs: 'buffer' }, jsonParser(keepJsonValues));
 }
 
 /**
  * Refuses invalid UTF-8, which Fastify's parser replaces by U+FFFD. An empty body is undefined.
- * @param keep makes the JSON of keys and values keep its text
  */
-export function jsonParser(
-  app: FastifyInstance,
-  keep: (parsed: unknown, json: string) => unknown,
-): FastifyBodyParser<Buffer> {
-  const parse = app.getDefaultJsonParser('ignore', 'ignore');
-  const refusal = (why: string) => Object.assign(new KafkaError('INVALID_REQUEST', why), { statusCode: 400 });
-  return (request, bytes, done) => {
-    if (bytes.length === 0) return done(null);
-    if (!isUtf8(bytes)) return done(refusal('the body is not UTF-8'));
-    const text = bytes.toString();
-    return parse(request, text, (failure, parsed) => {
-      if (failure !== null) return done(failure);
-      const body = keep(parsed, text);
-      const isPoisoned = /proto|\\u00/.test(text) && hasPrototype(body);
-      return isPoisoned
-        ? done(refusal('the body has a property __proto__ or constructor.prototype'))
-        : done(null, body);
-    });
+export function jsonParser(keep?: KeepText): FastifyBodyParser<Buffer> {
+  return (_request, bytes, done) => {
+    let body: unknown;
+    try {
+      body = parseBody(bytes, keep);
+    } catch (failure) {
+      return done(failure instanceof SyntaxError ? new errorCodes.FST_ERR_CTP_INVALID_JSON_BODY() : (failure as Error));
+    }
+    return done(null, body);
   };
+}
+
+function parseBody(bytes: Buffer, keep: KeepText | undefined): unknown {
+  if (bytes.length === 0) return undefined;
+  if (!isUtf8(bytes)) throw new InvalidJsonRequest('the body is not UTF-8');
+  // Some Windows tools write a byte order mark.
+  const text = bytes.toString().replace(/^\uFEFF/, '');
+  const body = parseRequestJson(text, keep);
+  if (/proto|\\u00/.test(text) && hasPrototype(body)) {
+    throw new InvalidJsonRequest('the body has a property __proto__ or constructor.prototype');
+  }
+  return body;
 }
 
 /** Fastify's check for prototype poisoning would also refuse these properties within a value, where they are only text. */

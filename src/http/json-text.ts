@@ -2,6 +2,7 @@
  * The JSON in keys, values and headers passes through as text. `JSON.parse` and `JSON.stringify` would round numbers, turn 1e999
  * into null, reorder numeric property names and drop repeated ones (ADR 0074).
  */
+import { closingQuote } from '../collections/untrusted-json.ts';
 
 /** Valid JSON on one line, without white space between its tokens. */
 export class JsonText {
@@ -28,7 +29,6 @@ const Char = {
   QUOTE: 0x22,
   COMMA: 0x2c,
   BRACKET: 0x5b,
-  BACKSLASH: 0x5c,
   END_BRACKET: 0x5d,
   BRACE: 0x7b,
   END_BRACE: 0x7d,
@@ -125,12 +125,7 @@ function afterValue(json: string, start: number): number {
 
 /** @param start the position of the opening quote */
 function afterString(json: string, start: number): number {
-  for (let end = json.indexOf('"', start + 1); ; end = json.indexOf('"', end + 1)) {
-    let before = end - 1;
-    while (json.charCodeAt(before) === Char.BACKSLASH) before--;
-    // An odd number of backslashes escapes the quote.
-    if ((end - before) % 2 === 1) return end + 1;
-  }
+  return closingQuote(json, start) + 1;
 }
 
 function afterSpace(json: string, start: number): number {

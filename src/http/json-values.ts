@@ -2,10 +2,12 @@
  * Converts between bytes and JSON. A string is text. `{"base64": "…"}` stands for bytes that are not text, `{"json":
  * …}` for the JSON text of its value. Null means no key, or a tombstone.
  */
+
 import { isUtf8 } from 'node:buffer';
 import { KafkaError } from '../../protocol/errors.ts';
 import type { RecordHeader } from '../../protocol/records/record.ts';
 import { type HeadersOf, headerEntries, headersByKey } from '../client/messages.ts';
+import { parseUntrustedJson } from '../collections/untrusted-json.ts';
 import { isDeeperThan, type JsonPath, JsonText, keepText } from './json-text.ts';
 import type { FromSchema } from './open-api/from-schema.ts';
 import type { bytes as bytesSchema, valueFormat } from './open-api/schemas.ts';
@@ -90,7 +92,7 @@ export function fromBytes(bytes: Buffer | null, format: ValueFormat): JsonValue 
 /** Undefined if the text is not JSON. JSON that is nested too deeply for the parsers of clients stays a string. */
 export function shownJson(text: string): JsonText | string | undefined {
   try {
-    JSON.parse(text);
+    parseUntrustedJson(text);
   } catch {
     return undefined;
   }

@@ -1,9 +1,11 @@
 /** Copies the part of a batch that a reader inside this process wants, since the whole may have a gigabyte. */
+
 import { KafkaError } from '../../protocol/errors.ts';
 import { allBatches, recordBytes } from '../../protocol/records/batch.ts';
 import { withCodec } from '../../protocol/records/builder.ts';
 import { COUNT, LAST_OFFSET_DELTA } from '../../protocol/records/layout.ts';
 import { RecordCursor } from '../../protocol/records/record-cursor.ts';
+import { MAX_HASHED_LENGTH } from '../collections/safe-keys.ts';
 import type { Executor } from '../platform/workers/executor.ts';
 import { decompression, runElsewhere, tryHere } from './decompression.ts';
 
@@ -28,7 +30,7 @@ export interface ExcerptInput extends ExcerptLimits {
 
 /**
  * An uncompressed batch with the records from `fromOffset` on. It ends where the next read must begin. Its checksum is
- * not valid. It ends before a record with too many headers, or fails with MESSAGE_TOO_LARGE if that is the first one.
+ * not valid. It ends before a record with too many headers or too long a header key, or fails with MESSAGE_TOO_LARGE if that is the first one.
  */
 export const excerpt = decompression('excerpt', (input: ExcerptInput, maxBytes): Uint8Array => {
   const { buffer, byteOffset, byteLength } = input.records;
@@ -69,12 +71,13 @@ export const excerpt = decompression('excerpt', (input: ExcerptInput, maxBytes):
 });
 
 /** What the current record has too much of. */
-function excessOf(
-  { start, end, objects }: RecordCursor,
-  maxRecordBytes = Number.POSITIVE_INFINITY,
-): string | undefined {
+function excessOf(cursor: RecordCursor, maxRecordBytes = Number.POSITIVE_INFINITY): string | undefined {
+  const { start, end, objects } = cursor;
   if (end - start > maxRecordBytes) return `${end - start} bytes, more than http.consume.max.record.bytes`;
-  return objects - 1 > MOST_HEADERS ? `${objects - 1} headers, more than ${MOST_HEADERS}` : undefined;
+  if (objects - 1 > MOST_HEADERS) return `${objects - 1} headers, more than ${MOST_HEADERS}`;
+  // Header keys become property names (ADR 0075).
+  const keyBytes = end - start > MAX_HASHED_LENGTH ? cursor.longestHeaderKey : 0;
+  return keyBytes > MAX_HASHED_LENGTH ? `a header key of ${keyBytes} bytes, more than ${MAX_HASHED_LENGTH}` : undefined;
 }
 
 /** The function for clients inside the broker's process. */

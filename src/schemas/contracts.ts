@@ -181,7 +181,10 @@ function textOf(value: unknown): string | undefined {
 }
 
 function setOf(value: unknown): string[] | undefined {
-  return isList(value) ? [...new Set(value.flatMap((each) => textOf(each) ?? []))].sort() : undefined;
+  if (!isList(value)) return undefined;
+  // Long strings would collide in a Set (ADR 0075).
+  const sorted = value.flatMap((each) => textOf(each) ?? []).sort();
+  return sorted.filter((each, at) => each !== sorted[at - 1]);
 }
 
 function mapOf<T>(value: unknown, read: (each: unknown) => T | undefined): Record<string, T> | undefined {

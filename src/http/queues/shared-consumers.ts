@@ -3,6 +3,7 @@ import type { LocalClient } from '../../client/local/local-client.ts';
 import type { Delivery } from '../../client/share/lock.ts';
 import type { ReceiveOptions } from '../../client/share/receivers.ts';
 import { ShareConsumer } from '../../client/share/share-consumer.ts';
+import { textKey } from '../../collections/safe-keys.ts';
 import type { Clock, Timer } from '../../platform/clock.ts';
 import { messageBytes } from '../messages.ts';
 import type { Admitted } from '../server/admission.ts';
@@ -56,7 +57,7 @@ export class SharedConsumers {
    * if there are too many consumers.
    */
   async receive(caller: Caller, subscription: Subscription, options: ReceiveOptions): Promise<readonly Delivery[]> {
-    const key = JSON.stringify([caller.user, caller.address, subscription.groupId, subscription.topics]);
+    const key = textKey(JSON.stringify([caller.user, caller.address, subscription.groupId, subscription.topics]));
     const kept = this.#kept.get(key) ?? this.#open(key, caller, subscription);
     const unuse = (): void => {
       if (--kept.uses > 0 || this.#kept.get(key) !== kept) return;

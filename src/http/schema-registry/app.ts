@@ -1,6 +1,8 @@
 /** The REST API of Confluent's Schema Registry. Paths, types and error codes are the same, so its clients work unchanged. */
+
 import type { FastifyInstance } from 'fastify';
 import { RegistryError } from '../../schemas/errors.ts';
+import { jsonParser } from '../json-bodies.ts';
 import { answerFailures, type RestCodes, RestError, toRestError } from '../rest-proxy/rest-error.ts';
 import { addRules, type BaseAppOptions, newApp } from '../server/base-app.ts';
 import { Routes } from './call.ts';
@@ -26,11 +28,8 @@ export async function schemaRegistryApp(options: BaseAppOptions): Promise<Fastif
   const app = newApp({ ...options, https: null });
   addRules(app, options);
   // Clients send several types, and curl that of forms. `Origins` refuses what pages of other origins send without asking.
-  const parse = app.getDefaultJsonParser('error', 'error');
   app.removeAllContentTypeParsers();
-  app.addContentTypeParser<string>('*', { parseAs: 'string' }, (request, text, done) =>
-    text === '' ? done(null) : parse(request, text, done),
-  );
+  app.addContentTypeParser('*', { parseAs: 'buffer' }, jsonParser());
   const registry = await context.schemaRegistry();
   await app.register(async (scope) => {
     answerFailures(scope, context.logger, toError, TYPE);

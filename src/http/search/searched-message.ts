@@ -1,5 +1,7 @@
 /** A message as searches see it: texts and fields. Each is made on its first use. */
+
 import type { ConsumedMessage } from '../../client/messages.ts';
+import { parseUntrustedJson } from '../../collections/untrusted-json.ts';
 
 export type Content = Pick<ConsumedMessage, 'key' | 'value' | 'headers'>;
 export type Scalar = string | number | boolean | null;
@@ -68,7 +70,7 @@ function jsonOf(bytes: Buffer | null): unknown {
   const text = bytes.toString();
   if (!/^\s*[[{]/.test(text)) return undefined;
   try {
-    return JSON.parse(text);
+    return parseUntrustedJson(text);
   } catch {
     return undefined;
   }

@@ -1,10 +1,12 @@
 /** The JSON sub-protocol, which is the default: one object in each frame. */
+
 import { KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import { keepJsonValues, type ValueFormat } from '../json-values.ts';
 import { converted, messageText } from '../message-texts.ts';
 import { type JsonRecord, toJsonOutcome, toMessage } from '../messages.ts';
 import { formatOffsets, parseOffsets } from '../offset-vector.ts';
 import { record } from '../open-api/schemas.ts';
+import { InvalidJsonRequest, parseRequestJson } from '../request-json.ts';
 import { Schemas } from '../schemas.ts';
 import { MAX_PERMITS, type Wire } from './wire.ts';
 
@@ -84,9 +86,9 @@ export function frameReader<T>(schema: object): (data: Buffer, isBinary: boolean
     if (isBinary) throw new KafkaError('INVALID_REQUEST', 'a frame is JSON text, not binary');
     let frame: unknown;
     try {
-      const text = data.toString();
-      frame = keepJsonValues(JSON.parse(text), text);
+      frame = parseRequestJson(data.toString(), keepJsonValues);
     } catch (cause) {
+      if (cause instanceof InvalidJsonRequest) throw cause;
       throw new KafkaError('INVALID_REQUEST', 'a frame is not JSON', { cause });
     }
     return read(frame) as T;

@@ -1,4 +1,7 @@
 /** The content of `_schemas` in memory. It changes only in `apply`, so every broker has the same at the same offset. */
+
+import { type IntegerKey, integerKey, MAX_KEY_LENGTH, textKey } from '../../collections/safe-keys.ts';
+import { parseUntrustedJson } from '../../collections/untrusted-json.ts';
 import { isObject, type JsonObject } from '../json-objects.ts';
 import { contextOf, DEFAULT_CONTEXT, qualified, scopeMatcher } from '../subjects.ts';
 import {
@@ -20,7 +23,7 @@ export class RegistryState {
   readonly contexts = new Set<string>();
   /** By context. */
   readonly highestIds = new Map<string, number>();
-  readonly #subjects = new Map<string, Map<number, SchemaVersion>>();
+  readonly #subjects = new Map<string, Map<IntegerKey, SchemaVersion>>();
   readonly #byId = new Index<SchemaVersion>();
   readonly #byGuid = new Index<SchemaVersion>();
   readonly #byReference = new Index<SchemaVersion>();
@@ -40,7 +43,7 @@ export class RegistryState {
 
   /** Also if it is soft-deleted, as in all the following. */
   version(subject: string, version: number): SchemaVersion | undefined {
-    return this.#subjects.get(subject)?.get(version);
+    return this.#subjects.get(subject)?.get(integerKey(version));
   }
 
   withId(context: string, id: number): SchemaVersion[] {
@@ -63,6 +66,8 @@ export class RegistryState {
 
   /** Skips records that it does not understand, as other registries do. */
   apply({ key: keyText, value: valueText }: StoreRecord, timestampMs: number): void {
+    // Keys, and the subjects in them, become keys of maps. No registry accepts a subject of this length.
+    if (keyText.length > MAX_KEY_LENGTH) return;
     const key = parseObject(keyText);
     // Karapace deletes with an empty value.
     const value = valueText === null || valueText === '' ? null : parseObject(valueText);
@@ -131,16 +136,16 @@ export class RegistryState {
   #put(stored: SchemaVersion): void {
     const { subject, version, id } = stored;
     this.#remove(subject, version);
-    this.#subjects.set(subject, (this.#subjects.get(subject) ?? new Map()).set(version, stored));
+    this.#subjects.set(subject, (this.#subjects.get(subject) ?? new Map()).set(integerKey(version), stored));
     for (const [index, key] of this.#entriesOf(stored)) index.add(key, stored);
     this.#noteId(contextOf(subject), id);
   }
 
   #remove(subject: string, version: number): void {
     const versions = this.#subjects.get(subject);
-    const stored = versions?.get(version);
+    const stored = versions?.get(integerKey(version));
     if (versions === undefined || stored === undefined) return;
-    versions.delete(version);
+    versions.delete(integerKey(version));
     if (versions.size === 0) this.#subjects.delete(subject);
     for (const [index, key] of this.#entriesOf(stored)) index.delete(key, stored);
   }
@@ -165,22 +170,22 @@ class Index<T> {
   readonly #sets = new Map<string, Set<T>>();
 
   get(key: string): T[] {
-    return [...(this.#sets.get(key) ?? [])];
+    return [...(this.#sets.get(textKey(key)) ?? [])];
   }
 
   add(key: string, value: T): void {
-    this.#sets.set(key, (this.#sets.get(key) ?? new Set<T>()).add(value));
+    this.#sets.set(textKey(key), (this.#sets.get(textKey(key)) ?? new Set<T>()).add(value));
   }
 
   delete(key: string, value: T): void {
-    const set = this.#sets.get(key);
-    if (set?.delete(value) === true && set.size === 0) this.#sets.delete(key);
+    const set = this.#sets.get(textKey(key));
+    if (set?.delete(value) === true && set.size === 0) this.#sets.delete(textKey(key));
   }
 }
 
 function parseObject(text: string): JsonObject | undefined {
   try {
-    const value: unknown = JSON.parse(text);
+    const value: unknown = parseUntrustedJson(text);
     // Throws for a value that is nested too deeply to be part of an answer.
     JSON.stringify(value);
     return isObject(value) ? value : undefined;

@@ -1,4 +1,5 @@
 import type { LocalClient } from '../../../client/local/local-client.ts';
+import { textKey } from '../../../collections/safe-keys.ts';
 import type { Clock, Timer } from '../../../platform/clock.ts';
 import type { Random } from '../../../platform/random.ts';
 import { principalName } from '../../../security/principal.ts';
@@ -135,5 +136,5 @@ export class ConsumerInstances {
 }
 
 function keyOf({ login, groupId, instanceId }: InstanceKey): string {
-  return JSON.stringify([principalName(login.principal), groupId, instanceId]);
+  return textKey(JSON.stringify([principalName(login.principal), groupId, instanceId]));
 }

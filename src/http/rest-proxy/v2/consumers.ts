@@ -1,4 +1,5 @@
 /** The consumer routes of the REST Proxy: create, subscribe, read, seek, commit and delete. */
+
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type { WantedTopics } from '../../../client/groups/subscription.ts';
 import { JavaPattern } from '../../../config/java-pattern.ts';
@@ -8,6 +9,7 @@ import type { Login } from '../../../security/sasl/mechanism.ts';
 import type { HttpContext } from '../../context.ts';
 import { converted } from '../../message-texts.ts';
 import { objectOf, offset } from '../../open-api/schemas.ts';
+import { parseRequestJson } from '../../request-json.ts';
 import { Schemas } from '../../schemas.ts';
 import { lifeOf } from '../../server/life.ts';
 import { listAsJson } from '../../sliced-json.ts';
@@ -214,7 +216,7 @@ async function bodyOfGet(request: FastifyRequest): Promise<unknown> {
     chunks.push(chunk);
   }
   try {
-    return JSON.parse(Buffer.concat(chunks).toString());
+    return parseRequestJson(Buffer.concat(chunks).toString());
   } catch (cause) {
     throw new RestError(RestCode.UNPROCESSABLE, 'the body must be JSON: {"partitions":[…]}', { cause });
   }

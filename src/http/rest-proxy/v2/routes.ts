@@ -1,9 +1,11 @@
 /** The REST Proxy, v2: producing, metadata and consumer instances, in the formats binary and json. */
+
 import { isUtf8 } from 'node:buffer';
 import type { FastifyInstance } from 'fastify';
 import { systemRandom } from '../../../platform/random.ts';
 import type { HttpContext } from '../../context.ts';
 import { jsonParser } from '../../json-bodies.ts';
+import { InvalidJsonRequest, parseRequestJson } from '../../request-json.ts';
 import { answerFailures, RestError } from '../rest-error.ts';
 import { ConsumerInstances } from './consumer-instances.ts';
 import { consumerRoutes } from './consumers.ts';
@@ -27,14 +29,15 @@ export async function restV2Routes(app: FastifyInstance, context: HttpContext): 
   app.addHook('onClose', closeAll);
   context.onReset(() => instances.abandonAll());
   await app.register(async (v2) => {
-    v2.addContentTypeParser('application/json', { parseAs: 'buffer' }, jsonParser(v2, keepRecordText));
+    v2.addContentTypeParser('application/json', { parseAs: 'buffer' }, jsonParser(keepRecordText));
     v2.addContentTypeParser<Buffer>(/^application\/vnd\.kafka/, { parseAs: 'buffer' }, (_request, bytes, done) => {
       if (!isUtf8(bytes)) return done(new RestError(RestCode.UNPROCESSABLE, 'the body is not UTF-8'));
       const text = bytes.toString();
       try {
-        done(null, text === '' ? undefined : keepRecordText(JSON.parse(text), text));
+        done(null, text === '' ? undefined : parseRequestJson(text, keepRecordText));
       } catch (cause) {
-        done(new RestError(RestCode.UNPROCESSABLE, 'the body is not JSON', { cause }));
+        const why = cause instanceof InvalidJsonRequest ? cause.message : 'the body is not JSON';
+        done(new RestError(RestCode.UNPROCESSABLE, why, { cause }));
       }
     });
     answerFailures(v2, context.logger, restError, V2_TYPE);

@@ -1,4 +1,5 @@
 /** Producing with the REST Proxy, v3: a stream of records with a report for each, or a batch. */
+
 import { Readable } from 'node:stream';
 import type { FastifyInstance } from 'fastify';
 import { KafkaError } from '../../../../protocol/errors.ts';
@@ -12,6 +13,7 @@ import type { JsonValue } from '../../json-values.ts';
 import { toMessage } from '../../messages.ts';
 import type { FromSchema } from '../../open-api/from-schema.ts';
 import { produceEach } from '../../produce-each.ts';
+import { parseRequestJson } from '../../request-json.ts';
 import { Schemas } from '../../schemas.ts';
 import type { Admitted } from '../../server/admission.ts';
 import { loginEnded } from '../../server/authentication.ts';
@@ -67,7 +69,7 @@ interface Target {
 }
 
 export async function recordRoutes(app: FastifyInstance, context: HttpContext): Promise<void> {
-  app.addContentTypeParser('application/json', { parseAs: 'buffer' }, jsonParser(app, keepDataText));
+  app.addContentTypeParser('application/json', { parseAs: 'buffer' }, jsonParser(keepDataText));
   app.post<{ Params: TopicParams; Body: Json | undefined }>(`${RECORDS}::batch`, async (request, reply) => {
     const { client, clusterId } = await Scope.of(context, request);
     const target = { client, clusterId, topic: request.params.topic };
@@ -143,7 +145,7 @@ async function* reportsOf(
         target,
         stream.push(chunk).map((text) => {
           try {
-            return parsed(keepDataText(JSON.parse(text), text));
+            return parsed(parseRequestJson(text, keepDataText));
           } catch (failure) {
             return failure instanceof SyntaxError
               ? badRequest(`a record is not JSON: ${failure.message}`)

@@ -1,0 +1,47 @@
+/** Parses JSON of clients. V8 interns property names in one table per thread, where long ones collide (ADR 0075). */
+import { MAX_KEY_LENGTH } from './safe-keys.ts';
+
+const BACKSLASH = 0x5c;
+const COLON = /\s*:/y;
+
+export class PropertyNameTooLong extends SyntaxError {
+  override readonly name = 'PropertyNameTooLong';
+}
+
+/** Like `JSON.parse`, but also throws `PropertyNameTooLong`. */
+export function parseUntrustedJson(text: string): unknown {
+  checkPropertyNames(text);
+  return JSON.parse(text);
+}
+
+/**
+ * Throws `PropertyNameTooLong`. Lengths include escapes. The text need not be valid JSON.
+ * @returns whether a string value is longer than `MAX_KEY_LENGTH`
+ */
+export function checkPropertyNames(text: string): boolean {
+  let hasLongValue = false;
+  for (let start = text.indexOf('"'); start !== -1 && text.length - start > MAX_KEY_LENGTH; ) {
+    const end = closingQuote(text, start);
+    const length = end - start - 1;
+    if (length > MAX_KEY_LENGTH) {
+      COLON.lastIndex = end + 1;
+      if (COLON.test(text)) {
+        throw new PropertyNameTooLong(`a property name has ${length} characters; the limit is ${MAX_KEY_LENGTH}`);
+      }
+      hasLongValue = true;
+    }
+    start = text.indexOf('"', end + 1);
+  }
+  return hasLongValue;
+}
+
+/** The position of the quote that ends the string at `start`, or the length of the text if there is none. */
+export function closingQuote(text: string, start: number): number {
+  for (let end = text.indexOf('"', start + 1); end !== -1; end = text.indexOf('"', end + 1)) {
+    let before = end - 1;
+    while (text.charCodeAt(before) === BACKSLASH) before--;
+    // An odd number of backslashes escapes the quote.
+    if ((end - before) % 2 === 1) return end;
+  }
+  return text.length;
+}
