@@ -3,6 +3,7 @@
  * becomes a function of its own, so that V8 can inline them.
  */
 
+import { hasIds, hasLimits, maxLengthOf } from './request-limits.ts';
 import {
   type Field,
   type Fields,
@@ -57,12 +58,14 @@ class SourceGenerator {
   readonly flexible: boolean;
   readonly #version: number;
   readonly #exact: boolean;
+  readonly #hasLimits: boolean;
   /** Whether functions that handle arrays are generators. */
   #inSteps: boolean;
 
   constructor(message: Message, version: number, exact: boolean, inSteps: boolean) {
     this.#version = version;
     this.#exact = exact;
+    this.#hasLimits = hasLimits(message);
     this.#inSteps = inSteps;
     this.flexible = inVersions(message.flexible, version);
   }
@@ -221,22 +224,27 @@ ${cases.join('\n')}
         ? `(r.uvarint() === 0 ? null : ${decode})`
         : `(r.int8() < 0 ? null : ${decode})`;
     }
-    return this.#readScalar(this.#kind(field.kind), compact, nullable, path);
+    return this.#readScalar(field, this.#kind(field.kind), compact, nullable, path);
   }
 
-  #readScalar(kind: ScalarKind, compact: boolean, nullable: boolean, path: string): string {
+  /** @param kind that of the field, or of its elements */
+  #readScalar(field: Field, kind: ScalarKind, compact: boolean, nullable: boolean, path: string): string {
     const sized = {
       string: ['stringLength', 'utf8'],
       bytes: ['bytesLength', 'slice'],
       records: ['bytesLength', 'slice'],
     };
-    if (kind !== 'string' && kind !== 'bytes' && kind !== 'records') return `r.${kind}()`;
+    if (kind !== 'string' && kind !== 'bytes' && kind !== 'records') {
+      return this.#hasLimits && hasIds(field, path) ? `r.checkId(r.${kind}(), '${path}')` : `r.${kind}()`;
+    }
     const [length, read] = sized[kind];
     const none = nullable ? 'return null;' : `throw new DecodeError('${path} must not be null');`;
+    const maxLength = this.#hasLimits && kind === 'string' ? maxLengthOf(field, path) : undefined;
+    const value = maxLength === undefined ? `r.${read}(n)` : `r.checkName(r.${read}(n), ${maxLength}, '${path}')`;
     const name = this.#add(
       'read',
       'r',
-      `  const n = r.${length}(${compact});\n  if (n < 0) ${none}\n  return r.${read}(n);`,
+      `  const n = r.${length}(${compact});\n  if (n < 0) ${none}\n  return ${value};`,
     );
     return `${name}(r)`;
   }
@@ -246,7 +254,7 @@ ${cases.join('\n')}
     const minimum = typeof element === 'string' ? MINIMUM_BYTES[element] : this.#minimumBytes(element!);
     const read =
       typeof element === 'string'
-        ? this.#readScalar(this.#kind(element), compact, false, path)
+        ? this.#readScalar(field, this.#kind(element), compact, false, path)
         : this.#call(this.decoder(element!, path), 'r', this.#hasSteps(element!));
     const none = nullable ? 'return null;' : `throw new DecodeError('${path} must not be null');`;
     const step = this.#inSteps ? `if ((i & ${STEP_MASK}) === ${STEP_MASK}) yield; ` : '';

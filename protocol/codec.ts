@@ -60,6 +60,22 @@ export function decodeWhole<M extends Message>(message: M, version: number, buff
   return value;
 }
 
+/** As many as a ConsumerGroupHeartbeat may have. */
+const MAX_PAYLOAD_ELEMENTS = 100_000;
+
+/**
+ * Decodes a subscription or assignment of a classic consumer, which follows its int16 version. Throws `DecodeError`, also
+ * if it exceeds a limit of `request-limits.ts`.
+ */
+export function decodePayload<M extends Message>(message: M, version: number, payload: Buffer): Decoded<M> {
+  const reader = new Reader(payload);
+  reader.int16();
+  reader.elementsLeft = MAX_PAYLOAD_ELEMENTS;
+  const value = codec(message, version).decode(reader);
+  if (reader.violation !== undefined) throw new DecodeError(reader.violation);
+  return value;
+}
+
 /** Encodes one message into one buffer. */
 export function encodeWhole<M extends Message>(message: M, version: number, value: Encodable<M>): Buffer {
   const writer = new Writer();

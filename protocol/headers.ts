@@ -2,6 +2,7 @@
  * Request and response headers: their versions, and hand-written functions to read and write them, since every request
  * has one. Tests compare these with the generated codecs.
  */
+import { MAX_NAME_LENGTH } from './request-limits.ts';
 import { apiVersionsResponse } from './schema/18-api-versions.ts';
 import { type Message, versionRange } from './schema/table.ts';
 import type { NameCache } from './wire/name-cache.ts';
@@ -63,7 +64,7 @@ export function decodeRequestHeader(
   const correlationId = body.int32();
   // The client id is never compact, whatever the header's version (KIP-482).
   const length = body.stringLength(false);
-  const clientId = length < 0 ? null : body.utf8(length);
+  const clientId = length < 0 ? null : body.checkName(body.utf8(length), MAX_NAME_LENGTH, 'the client ID');
   if (requestHeaderVersion(request, apiVersion) === 2) body.unknownTaggedFields();
   return { header: { apiKey, apiVersion, correlationId, clientId }, body };
 }

@@ -74,8 +74,8 @@ export async function runSamsa({
     }
   }
   const producers = [...log.compactable.lastRecords()]
-    .sort(([one], [other]) => one - other)
-    .map(([id, { lastDataOffset, producerEpoch }]) => `${id}:${lastDataOffset}:${producerEpoch}`);
+    .sort(([one], [other]) => Number(one) - Number(other))
+    .map(([id, { lastDataOffset, producerEpoch }]) => `${Number(id)}:${lastDataOffset}:${producerEpoch}`);
   const answer = `${endOffset} ${log.logEndOffset} ${producers.join(',') || '-'}`;
   await log.close();
   // Both sides let go of what was replaced; Kafka's scheduler does it at once here.

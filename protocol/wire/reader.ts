@@ -9,6 +9,9 @@ import type { NameCache } from './name-cache.ts';
 const MOST_ELEMENTS = 1_000_000;
 /** Kafka's limit for one section of a message. */
 const MOST_TAGGED_FIELDS = 10_000;
+/** Only about 500 IDs below this can collide in a map. Messages get as many above it. */
+const SMALL_IDS = 2 ** 17;
+const MAX_LARGE_IDS = 500;
 
 /**
  * Reads Kafka's primitive types from a buffer, forward only. Checks that the bytes exist before it reads or allocates
@@ -21,7 +24,11 @@ export class Reader {
   readonly end: number;
   /** Array elements and tagged fields that may follow. Beyond them it throws `TooManyElements`. */
   elementsLeft = MOST_ELEMENTS;
+  /** Describes the first value that exceeded a limit of `request-limits.ts`. */
+  violation: string | undefined;
   readonly #names: NameCache | undefined;
+  #idCount = 0;
+  #largeIds: Set<number> | undefined;
 
   /** @param names cache for strings and uuids */
   constructor(buffer: Buffer, position = 0, end = buffer.length, names?: NameCache) {
@@ -157,6 +164,25 @@ export class Reader {
     if (size < 0) throw new DecodeError(`negative length ${size} before byte ${this.position}`);
     const at = this.#take(size);
     return this.#names?.utf8(this.buffer, at, at + size) ?? this.buffer.toString('utf8', at, at + size);
+  }
+
+  /** Returns the name, and records a violation if it is too long. */
+  checkName(name: string, maxLength: number, field: string): string {
+    if (name.length > maxLength) {
+      this.violation ??= `${field} has ${name.length} characters, which exceeds the limit of ${maxLength}`;
+    }
+    return name;
+  }
+
+  /** Returns the ID, and records a violation if the message has too many large ones. Counting up from 0 is allowed. */
+  checkId<Id extends number | bigint>(id: Id, field: string): Id {
+    const bound = SMALL_IDS + this.#idCount++;
+    if ((id < bound && id > -SMALL_IDS) || this.violation !== undefined) return id;
+    this.#largeIds ??= new Set();
+    if (this.#largeIds.add(Number(id)).size > MAX_LARGE_IDS) {
+      this.violation = `${field} has more than ${MAX_LARGE_IDS} different IDs above ${SMALL_IDS}; send fewer per request`;
+    }
+    return id;
   }
 
   /**

@@ -2,6 +2,7 @@ import type { KafkaError } from '../../protocol/errors.ts';
 import { batches } from '../../protocol/records/batch.ts';
 import { fetchRequest, fetchResponse } from '../../protocol/schema/01-fetch.ts';
 import type { Decoded } from '../../protocol/schema/table.ts';
+import { textKey } from '../collections/safe-keys.ts';
 import { type Cluster, mayPass } from './cluster.ts';
 import { requestError, throwIfFailed } from './errors.ts';
 import { abortedFilter, type ConsumedMessage, readRecords } from './messages.ts';
@@ -116,7 +117,7 @@ export class Fetcher {
     const requests = leaders.map(([leader, partitions]) => {
       const request = { ...wanted, partitions };
       const send = (more: FetchWait) => fetchFrom(this.#cluster, leader, { ...request, ...more }, this.#passedOver);
-      return { key: JSON.stringify([leader, request]), send };
+      return { key: textKey(JSON.stringify([leader, request])), send };
     });
     // A leader with a request that still waits has no messages. Another request would wait behind it.
     const free = requests.filter(({ key }) => !this.#waiting.has(key));

@@ -4,6 +4,7 @@ import { ErrorCode, KafkaError } from '../../protocol/errors.ts';
 import { deleteTopicsRequest, deleteTopicsResponse } from '../../protocol/schema/20-delete-topics.ts';
 import type { Decoded } from '../../protocol/schema/table.ts';
 import { ZERO_UUID } from '../../protocol/wire/uuid-text.ts';
+import { textKey } from '../collections/safe-keys.ts';
 import { deleteTopics as decide } from '../metadata/control/topic-control.ts';
 import { AclOperation } from '../metadata/image/acls.ts';
 import { mayDoToCluster, mayDoToTopic } from './access/access.ts';
@@ -94,7 +95,9 @@ export const deleteTopics = handler({
 
   failed(request, error, { apiVersion }) {
     // As in Kafka, a topic that occurs twice is answered once.
-    const distinct = new Map(references(request, apiVersion).map((topic) => [topic.name ?? topic.topicId, topic]));
+    const distinct = new Map(
+      references(request, apiVersion).map((topic) => [textKey(topic.name ?? topic.topicId), topic]),
+    );
     return { responses: Array.from(distinct.values(), (topic) => answered(topic, error)) };
   },
 });

@@ -1,9 +1,11 @@
 /** AlterUserScramCredentials (KIP-554). */
+
 import { ErrorCode } from '../../protocol/errors.ts';
 import {
   alterUserScramCredentialsRequest,
   alterUserScramCredentialsResponse,
 } from '../../protocol/schema/51-alter-user-scram-credentials.ts';
+import { textKey } from '../collections/safe-keys.ts';
 import { alterScramCredentials as decide } from '../metadata/control/scram-control.ts';
 import { handler } from './handler.ts';
 
@@ -30,7 +32,7 @@ export const alterUserScramCredentials = handler({
   },
 
   failed({ deletions, upsertions }, { errorCode, message }) {
-    const users = new Set([...deletions, ...upsertions].map(({ name }) => name));
-    return { results: Array.from(users, (user) => ({ user, errorCode, errorMessage: message })) };
+    const users = new Map([...deletions, ...upsertions].map(({ name }) => [textKey(name), name]));
+    return { results: Array.from(users.values(), (user) => ({ user, errorCode, errorMessage: message })) };
   },
 });

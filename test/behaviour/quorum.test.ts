@@ -241,7 +241,11 @@ describe('the quorum, asked by others', () => {
     expect(answer).toMatchObject({ errorCode: ErrorCode.NONE, currentLeader: { leaderId: 1, leaderEpoch: epoch } });
     expect((await described()).nodes).toEqual([{ nodeId: 1, listeners }]);
     // More addresses than a batch of the log holds: refused, and the node goes on.
-    const many = Array.from({ length: 300 }, (_, i) => ({ name: `${i}${'x'.repeat(30_000)}`, host: 'h', port: 1 }));
+    const many = Array.from({ length: 1200 }, (_, i) => ({
+      name: `${i}${'x'.repeat(4000)}`,
+      host: 'h'.repeat(4000),
+      port: 1,
+    }));
     const refused = await controller.request(api, 0, {
       ...update,
       listeners: [...listeners, ...many],

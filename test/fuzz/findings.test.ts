@@ -17,7 +17,8 @@ const start = sharedHttp();
 const LONGEST = 'x'.repeat(0x7fff);
 const joining = { groupId: 'g', sessionTimeoutMs: NEVER_MS, rebalanceTimeoutMs: 30_000, protocolType: 'consumer' };
 
-async function withTopic(groupId = 'g') {
+async function withTopic() {
+  const groupId = 'g';
   const samsa = await start();
   await samsa.call('POST', '/topics', { name: 't' });
   const client = await samsa.connect();
@@ -26,16 +27,21 @@ async function withTopic(groupId = 'g') {
   return { samsa, client };
 }
 
-test('an error message that quotes the longest id is cut to fit', async () => {
-  const { client } = await withTopic(LONGEST);
-  const { groups } = await client.request(api.consumerGroupDescribe, 0, { groupIds: [LONGEST] });
-  expect(groups[0]).toMatchObject({ groupId: LONGEST, errorCode: ErrorCode.GROUP_ID_NOT_FOUND });
+test('an error message that quotes the longest string is cut to fit', async () => {
+  const { client } = await withTopic();
+  const topics = [
+    { name: 'u', numPartitions: 1, replicationFactor: 1, configs: [{ name: 'retention.ms', value: LONGEST }] },
+  ];
+  const [topic] = (await client.request(api.createTopics, 7, { topics, timeoutMs: NEVER_MS })).topics;
+  expect(topic).toMatchObject({ errorCode: ErrorCode.INVALID_CONFIG, errorMessage: expect.stringContaining('xxxx') });
 });
 
-test('a member with the longest instance id gets a member id', async () => {
+test('a member with the longest instance ID gets a member ID that it can use', async () => {
   const { client } = await withTopic();
-  const join = { ...joining, groupInstanceId: LONGEST, protocols: [{ name: 'range' }] };
-  expect(await client.request(api.joinGroup, 9, join)).toMatchObject({ errorCode: 0, generationId: 1 });
+  const join = { ...joining, groupInstanceId: 'x'.repeat(4096), protocols: [{ name: 'range' }] };
+  const { errorCode, generationId, memberId } = await client.request(api.joinGroup, 9, join);
+  expect([errorCode, generationId]).toEqual([0, 1]);
+  expect((await client.request(api.syncGroup, 3, { groupId: 'g', generationId, memberId })).errorCode).toBe(0);
 });
 
 test('a subscription with a negative version is a malformed one', async () => {

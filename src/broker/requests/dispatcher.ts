@@ -106,6 +106,7 @@ export class Dispatcher<Context extends ServingContext> {
     }
     const start = body.position;
     const request = served.decode(header.apiVersion, body);
+    failure ??= this.#limitError(body);
     if (request === undefined) {
       turn.holdNext();
       const mayBeHuge = frame.length > HUGE_BYTES || body.elementsLeft < -HUGE_ELEMENTS;
@@ -162,6 +163,7 @@ export class Dispatcher<Context extends ServingContext> {
       const { request, elements } = await this.#decodeLarge(served, header, body);
       // A Fetch may wait for records.
       if (elements <= HUGE_ELEMENTS) leaveLine();
+      failure ??= this.#limitError(body);
       return await this.#serve(served, header, request, elements, body.buffer, connection, turn, failure);
     } finally {
       leaveLine();
@@ -187,6 +189,14 @@ export class Dispatcher<Context extends ServingContext> {
     return { request, elements: elementsLeft - body.elementsLeft };
   }
 
+  /** The error for a request that exceeds a limit of `request-limits.ts`. Logged, since many responses have no message. */
+  #limitError({ violation }: Reader): KafkaError | undefined {
+    if (violation === undefined) return undefined;
+    const { warnings, logger } = this.#broker;
+    warnings.warn('request limit', (leftOut) => logger.warn({ leftOut }, `invalid request: ${violation}`));
+    return new KafkaError('INVALID_REQUEST', violation);
+  }
+
   /** `context` is that of the envelope, with the client's principal and host. */
   async dispatchForwarded(frame: Buffer, envelope: RequestContext): Promise<readonly MessagePart[]> {
     const apiKey = frame.length >= 2 ? frame.readInt16BE(0) : -1;
@@ -200,6 +210,7 @@ export class Dispatcher<Context extends ServingContext> {
     let header: RequestHeader;
     let request: Request | undefined;
     let elements = 0;
+    let refusal: KafkaError | undefined;
     try {
       const decoded = decodeRequestHeader(frame, handler.request);
       header = decoded.header;
@@ -208,8 +219,11 @@ export class Dispatcher<Context extends ServingContext> {
       }
       const start = decoded.body.position;
       request = served.decode(header.apiVersion, decoded.body);
+      refusal = this.#limitError(decoded.body);
       if (request === undefined) {
-        ({ request, elements } = await this.#decodeLarge(served, header, new Reader(frame, start)));
+        const body = new Reader(frame, start);
+        ({ request, elements } = await this.#decodeLarge(served, header, body));
+        refusal ??= this.#limitError(body);
       }
     } catch (cause) {
       throw new KafkaError('UNSUPPORTED_VERSION', 'the request in the envelope cannot be read', { cause });
@@ -223,6 +237,7 @@ export class Dispatcher<Context extends ServingContext> {
     const context = contextWithin(envelope, { apiVersion, correlationId, clientId: client.clientId, startedMs, quota });
     const running = new RunningRequest(served, header, request, elements, context, frame, this.#broker, this.#stats);
     try {
+      if (refusal !== undefined) throw refusal;
       return (await running.encode(await running.handle())) ?? [];
     } catch (failure) {
       // The forwarding broker finds the new controller. Its client does not notice.

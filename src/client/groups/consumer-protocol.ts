@@ -1,6 +1,6 @@
 /** The data that classic consumers exchange in JoinGroup and SyncGroup (`ConsumerProtocol`): a version and a body. */
 import { byTopic } from '../../../protocol/by-topic.ts';
-import { codec, encodeWhole } from '../../../protocol/codec.ts';
+import { decodePayload, encodeWhole } from '../../../protocol/codec.ts';
 import { consumerProtocolAssignment } from '../../../protocol/schema/records/consumer-protocol-assignment.ts';
 import { consumerProtocolSubscription } from '../../../protocol/schema/records/consumer-protocol-subscription.ts';
 import { type Decoded, type Encodable, type Message, versionRange } from '../../../protocol/schema/table.ts';
@@ -53,9 +53,8 @@ function write<M extends Message>(message: M, value: Encodable<M>): Buffer {
 
 /** Later versions only add fields at the end. */
 function read<M extends Message>(message: M, bytes: Buffer): Decoded<M> {
-  const reader = new Reader(bytes);
   const { low, high } = versionRange(message.versions);
-  const version = reader.int16();
+  const version = new Reader(bytes).int16();
   if (version < low) throw new DecodeError(`${message.name} of version ${version}`);
-  return codec(message, Math.min(version, high)).decode(reader);
+  return decodePayload(message, Math.min(version, high), bytes);
 }

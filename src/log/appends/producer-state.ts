@@ -2,8 +2,10 @@
  * The producers of a partition: the last batches of idempotent producers, to recognise duplicates and gaps, and open
  * transactions, which determine the last stable offset. Kafka's `ProducerStateManager`.
  */
+
 import type { BatchView } from '../../../protocol/records/batch.ts';
 import { ascending, OrderedMap } from '../../collections/ordered-map.ts';
+import { type IntegerKey, integerKey } from '../../collections/safe-keys.ts';
 import type { TopicPartition } from '../directories/file-names.ts';
 import type { AbortedTransaction } from '../segments/transaction-index.ts';
 import { type BatchSource, ProducerChecks, readMarker } from './producer-checks.ts';
@@ -34,7 +36,7 @@ interface Completed {
 
 export class ProducerState {
   readonly #checks: ProducerChecks;
-  readonly #producers = new Map<number, MutableEntry>();
+  readonly #producers = new Map<IntegerKey, MutableEntry>();
   /** Open transactions: first offset → producer id. */
   readonly #ongoing = new OrderedMap<number, number>(ascending);
   /** Completed transactions whose markers are not below the high watermark yet, by first offset. */
@@ -65,7 +67,7 @@ export class ProducerState {
     this.#unreplicated.clear();
     this.#endOffset = offset;
     for (const entry of entries) {
-      this.#producers.set(entry.producerId, { ...entry, batches: [...entry.batches] });
+      this.#producers.set(integerKey(entry.producerId), { ...entry, batches: [...entry.batches] });
       const { currentTransactionFirstOffset } = entry;
       if (currentTransactionFirstOffset >= 0) this.#ongoing.set(currentTransactionFirstOffset, entry.producerId);
     }
@@ -77,13 +79,20 @@ export class ProducerState {
    * @throws INVALID_PRODUCER_EPOCH
    */
   beginVerification(batch: TransactionalBatch, addsPartition: boolean, nowMs: number): Verification | undefined {
-    return this.#checks.beginVerification(this.#producers.get(batch.producerId), batch, addsPartition, nowMs);
+    return this.#checks.beginVerification(
+      this.#producers.get(integerKey(batch.producerId)),
+      batch,
+      addsPartition,
+      nowMs,
+    );
   }
 
   /** Checks a batch before the leader appends it at `offset`. See `ProducerChecks.check`. */
   check(batch: BatchView, source: BatchSource, offset: number): ProducedBatch | undefined {
     const { producerId } = batch;
-    return producerId < 0 ? undefined : this.#checks.check(this.#producers.get(producerId), batch, source, offset);
+    return producerId < 0
+      ? undefined
+      : this.#checks.check(this.#producers.get(integerKey(producerId)), batch, source, offset);
   }
 
   /**
@@ -122,7 +131,7 @@ export class ProducerState {
   /** The time of the latest batch in the oldest open transaction, in ms; `undefined` if none is open. */
   oldestTransactionTimestamp(): number | undefined {
     const oldest = this.#ongoing.first();
-    return oldest === undefined ? undefined : this.#producers.get(oldest[1])?.lastTimestamp;
+    return oldest === undefined ? undefined : this.#producers.get(integerKey(oldest[1]))?.lastTimestamp;
   }
 
   /** Transactions with markers below `offset` are stable now. */
@@ -140,7 +149,7 @@ export class ProducerState {
   /** Removes producers that were inactive for `expirationMs`, unless they are in a transaction. */
   removeExpired(nowMs: number, expirationMs: number): void {
     for (const entry of this.#producers.values()) {
-      if (isExpired(entry, nowMs, expirationMs)) this.#producers.delete(entry.producerId);
+      if (isExpired(entry, nowMs, expirationMs)) this.#producers.delete(integerKey(entry.producerId));
     }
     this.#checks.verifications.removeExpired(nowMs, expirationMs);
   }
@@ -164,7 +173,7 @@ export class ProducerState {
   }
 
   #entry(producerId: number): MutableEntry {
-    let entry = this.#producers.get(producerId);
+    let entry = this.#producers.get(integerKey(producerId));
     if (entry === undefined) {
       entry = {
         producerId,
@@ -174,7 +183,7 @@ export class ProducerState {
         currentTransactionFirstOffset: NO_OFFSET,
         batches: [],
       };
-      this.#producers.set(producerId, entry);
+      this.#producers.set(integerKey(producerId), entry);
     }
     return entry;
   }

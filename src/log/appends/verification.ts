@@ -3,8 +3,10 @@
  * transaction's coordinator has confirmed that the partition belongs to the transaction. Otherwise a late batch could
  * begin a transaction that no marker ever ends, and `lastStable` readers would wait for ever.
  */
+
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { BatchView } from '../../../protocol/records/batch.ts';
+import { type IntegerKey, integerKey } from '../../collections/safe-keys.ts';
 
 /** A batch of a transaction, as far as its verification needs it. */
 export interface TransactionalBatch {
@@ -58,10 +60,10 @@ export class Verifications {
    * By producer, usually one for each. Those of different epochs do not affect each other: anybody can send a batch with
    * a higher epoch, and only the coordinator knows which one is right.
    */
-  readonly #byProducer = new Map<number, Verification[]>();
+  readonly #byProducer = new Map<IntegerKey, Verification[]>();
 
   get({ producerId, producerEpoch }: TransactionalBatch): Verification | undefined {
-    return this.#byProducer.get(producerId)?.find((each) => each.producerEpoch === producerEpoch);
+    return this.#byProducer.get(integerKey(producerId))?.find((each) => each.producerEpoch === producerEpoch);
   }
 
   /** Begins or continues the verification of the batch's transaction. */
@@ -72,37 +74,37 @@ export class Verifications {
       return running;
     }
     const begun = new Verification(batch, addsPartition, nowMs);
-    const others = this.#byProducer.get(batch.producerId);
-    if (others === undefined) this.#byProducer.set(batch.producerId, [begun]);
+    const others = this.#byProducer.get(integerKey(batch.producerId));
+    if (others === undefined) this.#byProducer.set(integerKey(batch.producerId), [begun]);
     else others.push(begun);
     return begun;
   }
 
   /** A batch of a transaction is in the log. */
   onAppended({ producerId, producerEpoch, isControl }: BatchView): void {
-    const running = this.#byProducer.get(producerId);
+    const running = this.#byProducer.get(integerKey(producerId));
     if (running === undefined) return;
     // The marker has the epoch of the producer's next transaction, which may be waiting already.
     const isOfNext = (each: Verification): boolean =>
       isControl && each.addsPartition && each.producerEpoch === producerEpoch;
     this.#keep(
-      producerId,
+      integerKey(producerId),
       running.filter((each) => each.producerEpoch > producerEpoch || isOfNext(each)),
     );
   }
 
   removeExpired(nowMs: number, expirationMs: number): void {
-    for (const [producerId, running] of this.#byProducer) {
+    for (const [key, running] of this.#byProducer) {
       this.#keep(
-        producerId,
+        key,
         running.filter(({ sinceMs }) => nowMs - sinceMs < expirationMs),
       );
     }
   }
 
-  #keep(producerId: number, running: Verification[]): void {
-    if (running.length > 0) this.#byProducer.set(producerId, running);
-    else this.#byProducer.delete(producerId);
+  #keep(key: IntegerKey, running: Verification[]): void {
+    if (running.length > 0) this.#byProducer.set(key, running);
+    else this.#byProducer.delete(key);
   }
 }
 

@@ -3,6 +3,7 @@
  * know only bytes and offsets. As generators they can pause after every few records. Kafka's
  * `Cleaner.buildOffsetMapForSegment` and `cleanInto`, `MemoryRecords.filterTo`.
  */
+
 import {
   type BatchView,
   type NewRecord,
@@ -12,6 +13,7 @@ import {
   recordsIn,
 } from '../../../protocol/records/batch.ts';
 import { type BatchOptions, buildBatch } from '../../../protocol/records/builder.ts';
+import { type IntegerKey, integerKey } from '../../collections/safe-keys.ts';
 import { checkRecordSizes } from '../record-sizes.ts';
 import type { OffsetMap } from './offset-map.ts';
 import type { TransactionTracker } from './transaction-tracker.ts';
@@ -61,7 +63,7 @@ export interface LastRecord {
 export interface FilterOptions {
   readonly map: OffsetMap;
   readonly transactions: TransactionTracker;
-  readonly lastRecords: ReadonlyMap<number, LastRecord>;
+  readonly lastRecords: ReadonlyMap<IntegerKey, LastRecord>;
   /** The batch before it is kept, so that the offset is not lost. */
   readonly highWatermark: number;
   readonly nowMs: number;
@@ -89,7 +91,8 @@ export function* filterBatch(batch: BatchView, options: FilterOptions): Generato
   const isObsolete = transactions.pass(batch);
   const hasPassed = deleteHorizonMs !== null && deleteHorizonMs <= nowMs;
   const dropsRecords = isObsolete && (!isControl || hasPassed);
-  const staysEmpty = batch.nextOffset === highWatermark || isLastOf(batch, lastRecords.get(batch.producerId));
+  const staysEmpty =
+    batch.nextOffset === highWatermark || isLastOf(batch, lastRecords.get(integerKey(batch.producerId)));
   if (dropsRecords) return staysEmpty ? emptied(batch) : undefined;
 
   // A batch can have millions of records, so their objects are not kept. A second pass reads them again.

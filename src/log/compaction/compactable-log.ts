@@ -1,4 +1,5 @@
 /** A log as compaction sees it: its segments, how far they may be compacted, and how to replace them. */
+import { type IntegerKey, integerKey } from '../../collections/safe-keys.ts';
 import type { LogConfig } from '../log-config.ts';
 import type { LogState } from '../log-state.ts';
 import { Segment } from '../segments/segment.ts';
@@ -66,10 +67,10 @@ export class CompactableLog {
     return this.#state.segments.higher(segment.baseOffset)?.[0] ?? this.#state.logEndOffset;
   }
 
-  lastRecords(): Map<number, LastRecord> {
-    const found = new Map<number, LastRecord>();
+  lastRecords(): Map<IntegerKey, LastRecord> {
+    const found = new Map<IntegerKey, LastRecord>();
     for (const { producerId, producerEpoch, batches } of this.#state.producers.entries()) {
-      found.set(producerId, { producerEpoch, lastDataOffset: batches.at(-1)?.lastOffset ?? -1 });
+      found.set(integerKey(producerId), { producerEpoch, lastDataOffset: batches.at(-1)?.lastOffset ?? -1 });
     }
     return found;
   }

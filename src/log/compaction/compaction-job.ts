@@ -2,7 +2,9 @@
  * The part of a compaction that runs in a worker thread. It receives the segments' bytes, first to collect keys and
  * then to filter records, and returns the records to keep. Files and throttling stay with the sender (`cleaner.ts`).
  */
+
 import { BatchView, batches } from '../../../protocol/records/batch.ts';
+import type { IntegerKey } from '../../collections/safe-keys.ts';
 import { ChannelClosed, ChannelReader, ChannelWriter } from '../../collections/shared-channel.ts';
 import type { Job, Wait } from '../../platform/workers/executor.ts';
 import type { AbortedTransaction } from '../segments/transaction-index.ts';
@@ -34,7 +36,7 @@ export type CompactionCommand =
   /** All keys of the segment were sent. The next segment begins after this offset. */
   | { readonly type: 'indexed-to'; readonly latestOffset: number }
   | { readonly type: 'end-of-index' }
-  | { readonly type: 'group'; readonly lastRecords: ReadonlyMap<number, LastRecord> }
+  | { readonly type: 'group'; readonly lastRecords: ReadonlyMap<IntegerKey, LastRecord> }
   | ({ readonly type: 'segment'; readonly aborted: readonly AbortedTransaction[] } & SegmentOptions)
   | { readonly type: 'end-of-group' };
 
@@ -75,7 +77,7 @@ class CompactionSteps {
   readonly #transactions = new TransactionTracker();
   readonly #aborted: AbortedTransaction[] = [];
   readonly #cut = new CutBatches();
-  #lastRecords: ReadonlyMap<number, LastRecord> = new Map();
+  #lastRecords: ReadonlyMap<IntegerKey, LastRecord> = new Map();
   /** Set while a segment is filtered, undefined while keys are collected. */
   #filtering: FilterOptions | undefined;
   #isFull = false;

@@ -1,4 +1,5 @@
 /** ACLs (KIP-11, KIP-290 prefixes) with Kafka's codes, and the filters of DescribeAcls and DeleteAcls. */
+import { textKey } from '../../collections/safe-keys.ts';
 
 export const ResourceType = {
   UNKNOWN: 0,
@@ -65,7 +66,7 @@ export interface AclFilter {
 /** The same key for equal ACLs. */
 export function aclKey(acl: Acl): string {
   const { resourceType, patternType, resourceName, principal, host, operation, permissionType } = acl;
-  return JSON.stringify([resourceType, patternType, resourceName, principal, host, operation, permissionType]);
+  return textKey(JSON.stringify([resourceType, patternType, resourceName, principal, host, operation, permissionType]));
 }
 
 export function matchesAcl(filter: AclFilter, acl: Acl): boolean {

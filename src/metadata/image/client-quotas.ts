@@ -1,5 +1,7 @@
 /** Client quotas (KIP-546): limits by user, client id, both, or IP address. A null name means the default of a type. */
+
 import { KafkaError } from '../../../protocol/errors.ts';
+import { textKey } from '../../collections/safe-keys.ts';
 import type { RecordOf } from './records.ts';
 
 export const QuotaEntityType = { USER: 'user', CLIENT_ID: 'client-id', IP: 'ip' } as const;
@@ -26,7 +28,7 @@ export function quotaEntityParts(entity: QuotaEntity): { entityType: string; ent
 
 /** The same key for equal entities. */
 export function quotaKey(entity: QuotaEntity): string {
-  return JSON.stringify([...entity].sort(([a], [b]) => (a < b ? -1 : 1)));
+  return textKey(JSON.stringify([...entity].sort(([a], [b]) => (a < b ? -1 : 1))));
 }
 
 /** The entity's quotas after the record; undefined if none are left. */

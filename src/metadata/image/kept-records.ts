@@ -2,6 +2,7 @@
  * Identifies records that the image stores without interpreting them, so that later records replace or remove earlier
  * ones.
  */
+import { textKey } from '../../collections/safe-keys.ts';
 import type { MetadataRecord } from './records.ts';
 
 export interface KeptIdentity {
@@ -29,5 +30,5 @@ export function keptIdentity(record: MetadataRecord): KeptIdentity | undefined {
 }
 
 function identity(kind: string, ...parts: (string | number)[]): string {
-  return `${kind}:${JSON.stringify(parts)}`;
+  return textKey(`${kind}:${JSON.stringify(parts)}`);
 }

@@ -64,8 +64,7 @@ function hasRoomFor({ config }: ClassicGroups, group: ClassicGroup, memberId: st
 
 function joinAsNew(groups: ClassicGroups, group: ClassicGroup, join: Join): GroupDecision {
   const { groupInstanceId, sessionTimeoutMs } = join;
-  // The whole id must fit into a string of the protocol, whatever the length of the client's name.
-  const memberId = `${(groupInstanceId ?? join.clientId).slice(0, 10_000)}-${uuid(groups.random)}`;
+  const memberId = `${groupInstanceId ?? join.clientId}-${uuid(groups.random)}`;
   if (groupInstanceId !== null) {
     const current = group.staticMemberId(groupInstanceId);
     if (current !== undefined) return joinAsKnownInstance(groups, group, join, current, memberId);

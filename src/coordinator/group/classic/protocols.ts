@@ -1,8 +1,7 @@
 /** Chooses a protocol that all members support, and decodes subscriptions of the "consumer" protocol. */
-import { codec } from '../../../../protocol/codec.ts';
+import { decodePayload } from '../../../../protocol/codec.ts';
 import { consumerProtocolSubscription } from '../../../../protocol/schema/records/consumer-protocol-subscription.ts';
 import { DecodeError } from '../../../../protocol/wire/decode-error.ts';
-import { Reader } from '../../../../protocol/wire/reader.ts';
 import type { ClassicMember } from './member.ts';
 
 /** The protocol type of consumers. The broker can decode its metadata. */
@@ -40,9 +39,8 @@ export function subscribedTopics(members: readonly ClassicMember[], protocolName
   const topics = new Set<string>();
   try {
     for (const member of members) {
-      const reader = new Reader(member.metadata(protocolName));
-      reader.int16();
-      for (const topic of codec(consumerProtocolSubscription, PREFIX_VERSION).decode(reader).topics) topics.add(topic);
+      const subscription = decodePayload(consumerProtocolSubscription, PREFIX_VERSION, member.metadata(protocolName));
+      for (const topic of subscription.topics) topics.add(topic);
     }
     return topics;
   } catch (failure) {

@@ -1,11 +1,12 @@
 /** The subscriptions and assignments of classic members, as their clients encode them. Topics are named, not identified. */
+import { decodePayload } from '../../../../protocol/codec.ts';
 import { consumerProtocolAssignment } from '../../../../protocol/schema/records/consumer-protocol-assignment.ts';
 import { consumerProtocolSubscription } from '../../../../protocol/schema/records/consumer-protocol-subscription.ts';
 import type { Decoded, Message } from '../../../../protocol/schema/table.ts';
 import { DecodeError } from '../../../../protocol/wire/decode-error.ts';
 import { Reader } from '../../../../protocol/wire/reader.ts';
 import type { MetadataImage } from '../../../metadata/image/image.ts';
-import { bodyOf, withPrefix } from '../../runtime/record-bytes.ts';
+import { withPrefix } from '../../runtime/record-bytes.ts';
 import type { Assignment } from '../assignors/assignor.ts';
 import type { ReportedPartitions } from '../modern/current-assignment.ts';
 
@@ -43,7 +44,7 @@ export function toTopicIds({ topicsByName }: MetadataImage, named: NamedPartitio
 }
 
 function decodeVersioned<M extends Message>(message: M, bytes: Buffer): Decoded<M> {
-  return bodyOf(message, versionOf(bytes), bytes);
+  return decodePayload(message, versionOf(bytes), bytes);
 }
 
 function versionOf(bytes: Buffer): number {

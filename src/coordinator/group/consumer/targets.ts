@@ -1,4 +1,5 @@
 /** The assignors of consumer groups, and their input. */
+import { textKey } from '../../../collections/safe-keys.ts';
 import type { Assignor, GroupSpec, MemberSpec } from '../assignors/assignor.ts';
 import { rangeAssignor } from '../assignors/range.ts';
 import { uniformAssignor } from '../assignors/uniform.ts';
@@ -55,9 +56,9 @@ function specOf(
   const specs = new Map<string, MemberSpec>();
   for (const [memberId, { subscription }] of members) {
     const { subscribedTopicNames: names, subscribedTopicRegex: pattern } = subscription;
-    const namesKey = keys.get(names) ?? JSON.stringify(names);
+    const namesKey = keys.get(names) ?? textKey(JSON.stringify(names));
     keys.set(names, namesKey);
-    const key = pattern ? namesKey + pattern : namesKey;
+    const key = pattern ? textKey(namesKey + pattern) : namesKey;
     const topicIds = topicIdsBySubscription.get(key) ?? topicIdsOf(image, group.patterns, subscription);
     topicIdsBySubscription.set(key, topicIds);
     const assignment = group.target(memberId === member.memberId && replacedId !== null ? replacedId : memberId);

@@ -1,4 +1,5 @@
 /** The input of the assignor of share groups. */
+import { textKey } from '../../../collections/safe-keys.ts';
 import type { MetadataImage } from '../../../metadata/image/image.ts';
 import type { Assignment, MemberSpec } from '../assignors/assignor.ts';
 import { type ShareGroupSpec, simpleAssignor } from '../assignors/simple.ts';
@@ -25,7 +26,7 @@ function specOf(image: MetadataImage, group: ShareGroup, members: ReadonlyMap<st
   const topicIdsByNames = new Map<string, ReadonlySet<string>>();
   const specs = new Map<string, MemberSpec>();
   for (const [memberId, { subscription }] of members) {
-    const key = JSON.stringify(subscription.subscribedTopicNames);
+    const key = textKey(JSON.stringify(subscription.subscribedTopicNames));
     const topicIds = topicIdsByNames.get(key) ?? topicIdsOf(image, subscription.subscribedTopicNames);
     topicIdsByNames.set(key, topicIds);
     specs.set(memberId, { instanceId: null, topicIds, assignment: group.target(memberId) });
