@@ -3,6 +3,7 @@ import { KafkaError } from '../../protocol/errors.ts';
 import { groupNumber, rackAwareTags } from '../config/group-config.ts';
 import { Coordinators, type CoordinatorTopic, KeyType } from '../coordinator/coordinators.ts';
 import { GroupCoordinator } from '../coordinator/group/group-coordinator.ts';
+import { StateBudget } from '../coordinator/runtime/state-budget.ts';
 import { ClusterPersister } from '../coordinator/share/cluster-persister.ts';
 import type { Persister } from '../coordinator/share/persister.ts';
 import { ShareCoordinator } from '../coordinator/share/share-coordinator.ts';
@@ -84,6 +85,7 @@ export function openCoordinators(
     createStateTopic: () => createInternalTopic(ofShares.name),
   });
   const configsOf = (groupId: string) => image().configs(ConfigResource.GROUP, groupId);
+  const budget = new StateBudget(config.samsaCoordinatorMaxStateBytes, clock, loggers.named('samsa.coordinator'));
   const ofGroups = offsetsTopic(config);
   const groups = new GroupCoordinator({
     clock,
@@ -92,6 +94,7 @@ export function openCoordinators(
     random,
     writer,
     persister,
+    budget,
     logger: loggers.named('samsa.coordinator.group'),
     config: groupCoordinatorConfig(config, {
       groupNumber: (groupId, name) => groupNumber(view.current().settings, configsOf(groupId), name),
@@ -106,6 +109,7 @@ export function openCoordinators(
     image,
     writer,
     producerIds,
+    budget,
     logger: loggers.named('samsa.coordinator.transaction'),
     config: transactionCoordinatorConfig(config),
     numPartitions: numPartitions(ofTransactions),

@@ -240,6 +240,7 @@ export const ACTED_ON = [
   'samsa.balance.excluded.brokers',
   'samsa.connection.max.in.flight.bytes',
   'samsa.connection.max.in.flight.requests',
+  'samsa.coordinator.max.state.bytes',
   'samsa.fetch.max.in.flight.bytes',
   'samsa.fetch.max.wait.ms',
   'samsa.log.check.compressed.records',

@@ -4,6 +4,7 @@ import type { ErrorName } from '../../protocol/errors.ts';
 import { offsetCommitRequest, offsetCommitResponse } from '../../protocol/schema/08-offset-commit.ts';
 import type { CommitRequest } from '../coordinator/group/requests.ts';
 import { handler } from './handler.ts';
+import { poolClientOf } from './request-context.ts';
 import { answerCommits } from './shared/answer-commits.ts';
 
 const FIRST_VERSION_WITH_TOPIC_IDS = 10;
@@ -21,15 +22,18 @@ export const offsetCommit = handler({
     const { groupId, memberId, groupInstanceId, generationIdOrMemberEpoch: generationId, retentionTimeMs } = request;
     const byId = context.apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS;
     const commit = (offsets: CommitRequest['offsets']) =>
-      broker.groups.commitOffsets({
-        groupId,
-        memberId,
-        groupInstanceId,
-        generationId,
-        knowsMemberEpochs: context.apiVersion >= FIRST_VERSION_WITH_MEMBER_EPOCHS,
-        offsets,
-        retentionMs: retentionTimeMs === NO_RETENTION_TIME ? null : retentionTimeMs,
-      });
+      broker.groups.commitOffsets(
+        {
+          groupId,
+          memberId,
+          groupInstanceId,
+          generationId,
+          knowsMemberEpochs: context.apiVersion >= FIRST_VERSION_WITH_MEMBER_EPOCHS,
+          offsets,
+          retentionMs: retentionTimeMs === NO_RETENTION_TIME ? null : retentionTimeMs,
+        },
+        poolClientOf(context),
+      );
     const topics = await answerCommits(request.topics, byId, context, broker, commit, errorFor);
     return { topics };
   },

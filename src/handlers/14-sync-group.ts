@@ -4,6 +4,7 @@ import { ErrorCode } from '../../protocol/errors.ts';
 import { syncGroupRequest, syncGroupResponse } from '../../protocol/schema/14-sync-group.ts';
 import { keptCopy } from '../collections/kept-copy.ts';
 import { handler } from './handler.ts';
+import { poolClientOf } from './request-context.ts';
 
 /** KIP-559 */
 const FIRST_VERSION_WITH_PROTOCOL = 5;
@@ -13,13 +14,13 @@ export const syncGroup = handler({
   response: syncGroupResponse,
   access: { group: 'READ' },
 
-  async handle(request, { apiVersion }, broker) {
+  async handle(request, context, broker) {
     const lacksProtocol = request.protocolType === null || request.protocolName === null;
-    if (apiVersion >= FIRST_VERSION_WITH_PROTOCOL && lacksProtocol)
+    if (context.apiVersion >= FIRST_VERSION_WITH_PROTOCOL && lacksProtocol)
       return { errorCode: ErrorCode.INCONSISTENT_GROUP_PROTOCOL };
     // Copied, because the group outlives the request's buffer.
     const assignments = new Map(request.assignments.map((each) => [each.memberId, keptCopy(each.assignment)]));
-    const { error, ...assigned } = await broker.groups.sync({ ...request, assignments });
+    const { error, ...assigned } = await broker.groups.sync({ ...request, assignments }, poolClientOf(context));
     return { errorCode: ErrorCode[error], ...assigned };
   },
 

@@ -1,10 +1,12 @@
 /** InitProducerId for idempotent and transactional producers (KIP-98, KIP-360). */
+
 import { ErrorCode, KafkaError } from '../../protocol/errors.ts';
 import { initProducerIdRequest, initProducerIdResponse } from '../../protocol/schema/22-init-producer-id.ts';
 import type { ProducerIdentity } from '../coordinator/transaction/requests.ts';
 import { AclOperation } from '../metadata/image/acls.ts';
 import { checkTransactionalIdAccess, clusterForbidden, mayProduceIdempotently } from './access/access.ts';
 import { handler } from './handler.ts';
+import { poolClientOf } from './request-context.ts';
 import { fencingErrorCode } from './shared/fencing-error.ts';
 
 const FIRST_VERSION_WITH_PRODUCER_FENCED = 4;
@@ -24,13 +26,16 @@ export const initProducerId = handler({
     }
     checkTransactionalIdAccess(broker, context, AclOperation.WRITE, transactionalId);
     if (enable2Pc) checkTransactionalIdAccess(broker, context, AclOperation.TWO_PHASE_COMMIT, transactionalId);
-    const producer = await broker.transactions.initProducerId({
-      transactionalId,
-      transactionTimeoutMs,
-      current: currentIdentity(request),
-      enableTwoPhaseCommit: enable2Pc,
-      keepPreparedTransaction: keepPreparedTxn,
-    });
+    const producer = await broker.transactions.initProducerId(
+      {
+        transactionalId,
+        transactionTimeoutMs,
+        current: currentIdentity(request),
+        enableTwoPhaseCommit: enable2Pc,
+        keepPreparedTransaction: keepPreparedTxn,
+      },
+      poolClientOf(context),
+    );
     return { errorCode: ErrorCode.NONE, ...producer };
   },
 

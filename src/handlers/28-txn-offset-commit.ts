@@ -9,6 +9,7 @@ import type { CommitRequest } from '../coordinator/group/requests.ts';
 import { AclOperation } from '../metadata/image/acls.ts';
 import { checkTransactionalIdAccess, groupForbidden, mayDoToGroup } from './access/access.ts';
 import { handler } from './handler.ts';
+import { poolClientOf } from './request-context.ts';
 import { answerCommits } from './shared/answer-commits.ts';
 
 const FIRST_VERSION_WITH_TOPIC_IDS = 6;
@@ -30,17 +31,20 @@ export const txnOffsetCommit = handler({
     checkTransactionalIdAccess(broker, context, AclOperation.WRITE, transactionalId);
     if (!mayDoToGroup(broker, context, AclOperation.READ, groupId)) throw groupForbidden(groupId);
     const commit = (offsets: CommitRequest['offsets']) =>
-      broker.groups.commitTransactionalOffsets({
-        transactionalId,
-        producerId,
-        producerEpoch,
-        groupId,
-        memberId,
-        groupInstanceId,
-        generationId: request.generationIdOrMemberEpoch,
-        offsets,
-        addsPartition: context.apiVersion >= FIRST_VERSION_THAT_ADDS_PARTITIONS,
-      });
+      broker.groups.commitTransactionalOffsets(
+        {
+          transactionalId,
+          producerId,
+          producerEpoch,
+          groupId,
+          memberId,
+          groupInstanceId,
+          generationId: request.generationIdOrMemberEpoch,
+          offsets,
+          addsPartition: context.apiVersion >= FIRST_VERSION_THAT_ADDS_PARTITIONS,
+        },
+        poolClientOf(context),
+      );
     const byId = context.apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS;
     const topics = await answerCommits(request.topics, byId, context, broker, commit, errorFor);
     return { topics };

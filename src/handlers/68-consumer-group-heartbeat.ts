@@ -1,4 +1,5 @@
 /** ConsumerGroupHeartbeat: the membership of a consumer group (KIP-848). */
+
 import { KafkaError } from '../../protocol/errors.ts';
 import {
   consumerGroupHeartbeatRequest,
@@ -8,6 +9,7 @@ import { AclOperation } from '../metadata/image/acls.ts';
 import { mayDoToTopic } from './access/access.ts';
 import { checkConsumerProtocol } from './access/group-protocol.ts';
 import { handler } from './handler.ts';
+import { poolClientOf } from './request-context.ts';
 
 const FIRST_VERSION_WITH_OWN_MEMBER_ID = 1;
 
@@ -22,12 +24,16 @@ export const consumerGroupHeartbeat = handler({
     if (request.subscribedTopicNames?.every(mayDescribe) === false) {
       throw new KafkaError('TOPIC_AUTHORIZATION_FAILED', 'Topic authorization failed.');
     }
-    return broker.groups.consumerHeartbeat(request, {
-      clientId: context.clientId,
-      clientHost: context.clientHost,
-      createsMemberId: context.apiVersion >= FIRST_VERSION_WITH_OWN_MEMBER_ID,
-      mayDescribe,
-    });
+    return broker.groups.consumerHeartbeat(
+      request,
+      {
+        clientId: context.clientId,
+        clientHost: context.clientHost,
+        createsMemberId: context.apiVersion >= FIRST_VERSION_WITH_OWN_MEMBER_ID,
+        mayDescribe,
+      },
+      poolClientOf(context),
+    );
   },
 
   failed: (_request, { errorCode, message }) => ({ errorCode, errorMessage: message }),

@@ -1,4 +1,5 @@
 /** ShareGroupHeartbeat: the membership of a share group (KIP-932). */
+
 import { KafkaError } from '../../protocol/errors.ts';
 import {
   shareGroupHeartbeatRequest,
@@ -8,6 +9,7 @@ import { AclOperation } from '../metadata/image/acls.ts';
 import { mayDoToTopic } from './access/access.ts';
 import { checkShareMemberId, checkShareProtocol } from './access/group-protocol.ts';
 import { handler } from './handler.ts';
+import { poolClientOf } from './request-context.ts';
 
 export const shareGroupHeartbeat = handler({
   request: shareGroupHeartbeatRequest,
@@ -21,7 +23,11 @@ export const shareGroupHeartbeat = handler({
     if (request.subscribedTopicNames?.every(mayDescribe) === false) {
       throw new KafkaError('TOPIC_AUTHORIZATION_FAILED', 'Topic authorization failed.');
     }
-    return broker.groups.share.heartbeat(request, { clientId: context.clientId, clientHost: context.clientHost });
+    return broker.groups.share.heartbeat(
+      request,
+      { clientId: context.clientId, clientHost: context.clientHost },
+      poolClientOf(context),
+    );
   },
 
   // Kafka has no message while share groups are off.

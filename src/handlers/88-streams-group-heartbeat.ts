@@ -12,7 +12,7 @@ import { mayDoToCluster, mayDoToTopic } from './access/access.ts';
 import { checkStreamsProtocol } from './access/group-protocol.ts';
 import type { BrokerContext } from './context.ts';
 import { handler } from './handler.ts';
-import type { RequestContext } from './request-context.ts';
+import { poolClientOf, type RequestContext } from './request-context.ts';
 
 const FIRST_VERSION_WITH_MISSING_TAGS = 1;
 /** How many failed topics a status names. */
@@ -29,11 +29,15 @@ export const streamsGroupHeartbeat = handler({
     if (!topics.every((topic) => mayDoToTopic(broker, context, AclOperation.DESCRIBE, topic))) {
       throw new KafkaError('TOPIC_AUTHORIZATION_FAILED', 'Topic authorization failed.');
     }
-    const outcome = await broker.groups.streamsHeartbeat(request, {
-      clientId: context.clientId,
-      clientHost: context.clientHost,
-      knowsMissingTags: context.apiVersion >= FIRST_VERSION_WITH_MISSING_TAGS,
-    });
+    const outcome = await broker.groups.streamsHeartbeat(
+      request,
+      {
+        clientId: context.clientId,
+        clientHost: context.clientHost,
+        knowsMissingTags: context.apiVersion >= FIRST_VERSION_WITH_MISSING_TAGS,
+      },
+      poolClientOf(context),
+    );
     const { answer, missingTopics, longestIntervalMs } = outcome;
     const obstacle = missingTopics.length === 0 ? null : createMissing(outcome, context, broker);
     if (obstacle === null) return answer;

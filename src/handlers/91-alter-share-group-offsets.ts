@@ -1,4 +1,5 @@
 /** AlterShareGroupOffsets (KIP-932): sets where a share group without members continues. Creates the group if it is new. */
+
 import { KafkaError } from '../../protocol/errors.ts';
 import {
   alterShareGroupOffsetsRequest,
@@ -8,6 +9,7 @@ import { AclOperation } from '../metadata/image/acls.ts';
 import { mayDoToTopic, topicForbidden } from './access/access.ts';
 import { checkShareProtocol } from './access/group-protocol.ts';
 import { handler } from './handler.ts';
+import { poolClientOf } from './request-context.ts';
 
 export const alterShareGroupOffsets = handler({
   request: alterShareGroupOffsetsRequest,
@@ -32,7 +34,7 @@ export const alterShareGroupOffsets = handler({
       });
       return { topicName, topicId: topic?.id, partitions, refusals };
     });
-    const failures = await broker.groups.share.alterOffsets(groupId, startOffsets);
+    const failures = await broker.groups.share.alterOffsets(groupId, startOffsets, poolClientOf(context));
     const responses = checked.map(({ topicName, topicId, partitions, refusals }) => ({
       topicName,
       topicId,

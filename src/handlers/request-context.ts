@@ -1,6 +1,7 @@
+import { poolClient } from '../collections/fair-pool.ts';
 import type { SecurityProtocol } from '../config/listeners/listeners.ts';
 import type { AccessDecision } from '../security/authorizer.ts';
-import type { Principal } from '../security/principal.ts';
+import { type Principal, principalName } from '../security/principal.ts';
 import type { RequestQuota } from '../security/quotas/request-quota.ts';
 import type { SaslSession } from '../security/sasl/session.ts';
 
@@ -49,6 +50,11 @@ export interface RequestContext {
   onAnswerSent(callback: () => void): void;
   /** For fetches, see `FetchAnswer.hasRecords`. */
   hasRecords: boolean;
+}
+
+/** The key under which shared pools count what the request's client uses. */
+export function poolClientOf({ principal, clientHost }: Pick<RequestContext, 'principal' | 'clientHost'>): string {
+  return poolClient(principalName(principal), clientHost.slice(1));
 }
 
 /** The context of a request inside another one. */

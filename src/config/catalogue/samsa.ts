@@ -69,6 +69,7 @@ export const samsaKeys = {
     valid: '[1,...]',
   },
   'samsa.connection.max.in.flight.requests': { type: 'INT', default: '64', importance: 'LOW', valid: '[1,...]' },
+  'samsa.coordinator.max.state.bytes': { type: 'LONG', default: '268435456', importance: 'LOW', valid: '[1,...]' },
   'samsa.fetch.max.in.flight.bytes': {
     type: 'INT',
     default: '134217728',

@@ -1,6 +1,7 @@
 /**
  * The consumer groups of one broker. Finds the shard of each group among the partitions of __consumer_offsets that this
- * broker leads. Methods reject with a `KafkaError` if the whole request fails.
+ * broker leads. Methods reject with a `KafkaError` if the whole request fails. A `payer` is the client that is charged for the
+ * state that a request adds (`StateBudget`).
  */
 
 import { type ErrorName, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
@@ -17,6 +18,7 @@ import type { Coordinator } from '../coordinators.ts';
 import { CoordinatorRuntime } from '../runtime/coordinator-runtime.ts';
 import { asCoordinatorError, toCoordinatorError } from '../runtime/errors.ts';
 import type { PartitionWriter, TransactionEnd } from '../runtime/partition-writer.ts';
+import type { StateBudget } from '../runtime/state-budget.ts';
 import { LATEST } from '../runtime/timeline.ts';
 import type { Persister } from '../share/persister.ts';
 import { heartbeat } from './classic/heartbeat.ts';
@@ -69,6 +71,7 @@ export interface GroupCoordinatorOptions {
   readonly logger: Logger;
   readonly random: Random;
   readonly config: GroupCoordinatorConfig;
+  readonly budget: StateBudget;
   /** Stores the state of share groups. */
   readonly persister: Persister;
   /** The number of partitions of __consumer_offsets. */
@@ -110,6 +113,7 @@ export class GroupCoordinator implements Coordinator {
       scheduler,
       image,
       logger,
+      budget: options.budget,
       buildShard: (ports) => new GroupShard(ports, { config, random, pace, counts: this.counts }),
       appendLingerMs: config.appendLingerMs,
       writeTimeoutMs: config.offsetsCommitTimeoutMs,
@@ -121,7 +125,7 @@ export class GroupCoordinator implements Coordinator {
       image,
       logger,
       persister: options.persister,
-      write: async (groupId, name, operation) => this.#write(requireId(groupId), name, operation),
+      write: async (groupId, name, operation, payer) => this.#write(requireId(groupId), name, operation, payer),
       read: async (groupId, operation) =>
         this.#runtime.read(this.partitionFor(requireId(groupId)), ({ state }, committed) =>
           operation(state, committed),
@@ -163,7 +167,7 @@ export class GroupCoordinator implements Coordinator {
   }
 
   /** Resolves when the member is in a generation or was refused. Never rejects. */
-  async join(request: JoinRequest): Promise<JoinResult> {
+  async join(request: JoinRequest, payer?: string): Promise<JoinResult> {
     const { groupId, memberId, sessionTimeoutMs } = request;
     const { minSessionTimeoutMs, maxSessionTimeoutMs } = this.#config;
     if (groupId === '') return { error: 'INVALID_GROUP_ID', memberId };
@@ -188,11 +192,12 @@ export class GroupCoordinator implements Coordinator {
           : { ...decision, records: [...group.tombstones(), ...decision.records] };
       },
       (error) => ({ error, memberId }),
+      payer,
     );
   }
 
   /** Resolves when the leader has sent the assignments, or with an error. Never rejects. */
-  async sync(request: SyncRequest): Promise<SyncResult> {
+  async sync(request: SyncRequest, payer?: string): Promise<SyncResult> {
     const { groupId } = request;
     if (groupId === '') return { error: 'INVALID_GROUP_ID' };
     return this.#parked<SyncResult>(
@@ -204,6 +209,7 @@ export class GroupCoordinator implements Coordinator {
           : syncConsumerGroup(state, group, request, reply);
       },
       (error) => ({ error }),
+      payer,
     );
   }
 
@@ -232,22 +238,32 @@ export class GroupCoordinator implements Coordinator {
   }
 
   /** Answers a member of a consumer group (KIP-848). */
-  consumerHeartbeat(request: Heartbeat, client: HeartbeatClient): Promise<HeartbeatAnswer> {
-    return this.#write(request.groupId, 'consumer-heartbeat', (state) => consumerHeartbeat(state, request, client));
+  consumerHeartbeat(request: Heartbeat, client: HeartbeatClient, payer?: string): Promise<HeartbeatAnswer> {
+    return this.#write(
+      request.groupId,
+      'consumer-heartbeat',
+      (state) => consumerHeartbeat(state, request, client),
+      payer,
+    );
   }
 
   /** Answers a member of a streams group (KIP-1071). */
-  streamsHeartbeat(request: StreamsHeartbeat, client: StreamsClient): Promise<StreamsOutcome> {
-    return this.#write(request.groupId, 'streams-heartbeat', (state) => streamsHeartbeat(state, request, client));
+  streamsHeartbeat(request: StreamsHeartbeat, client: StreamsClient, payer?: string): Promise<StreamsOutcome> {
+    return this.#write(
+      request.groupId,
+      'streams-heartbeat',
+      (state) => streamsHeartbeat(state, request, client),
+      payer,
+    );
   }
 
   /** Resolves with an error for each offset, or NONE. */
-  commitOffsets(request: CommitRequest): Promise<ErrorName[]> {
-    return this.#write(request.groupId, 'commit-offsets', (state) => commitOffsets(state, request));
+  commitOffsets(request: CommitRequest, payer?: string): Promise<ErrorName[]> {
+    return this.#write(request.groupId, 'commit-offsets', (state) => commitOffsets(state, request), payer);
   }
 
   /** Offsets that count when the producer's transaction is committed. Resolves with an error for each, or NONE. */
-  async commitTransactionalOffsets(request: TransactionalCommitRequest): Promise<ErrorName[]> {
+  async commitTransactionalOffsets(request: TransactionalCommitRequest, payer?: string): Promise<ErrorName[]> {
     const { groupId } = request;
     requireId(groupId);
     try {
@@ -256,6 +272,7 @@ export class GroupCoordinator implements Coordinator {
         this.partitionFor(groupId),
         request,
         ({ state }) => commitTransactionalOffsets(state, request),
+        payer,
       );
     } catch (failure) {
       throw asCoordinatorError(failure);
@@ -366,9 +383,14 @@ export class GroupCoordinator implements Coordinator {
   }
 
   /** Resolves when the operation's records are committed. Rejects with an error that clients of a coordinator know. */
-  async #write<T>(groupId: string, name: string, operation: (state: GroupState) => GroupWrite<T>): Promise<T> {
+  async #write<T>(
+    groupId: string,
+    name: string,
+    operation: (state: GroupState) => GroupWrite<T>,
+    payer?: string,
+  ): Promise<T> {
     try {
-      return await this.#runtime.write(name, this.partitionFor(groupId), ({ state }) => operation(state));
+      return await this.#runtime.write(name, this.partitionFor(groupId), ({ state }) => operation(state), payer);
     } catch (failure) {
       throw asCoordinatorError(failure);
     }
@@ -379,12 +401,13 @@ export class GroupCoordinator implements Coordinator {
     groupId: string,
     operation: (state: GroupState, reply: (result: T) => void) => GroupWrite<void>,
     failed: (error: ErrorName) => T,
+    payer: string | undefined,
   ): Promise<T> {
     if (this.#isStopping) return Promise.resolve(failed('COORDINATOR_NOT_AVAILABLE'));
     return new Promise((resolve) => {
       const reply = (result: T): void => this.#scheduler.wait('members', () => resolve(result));
       this.#runtime
-        .write('join-or-sync', this.partitionFor(groupId), ({ state }) => operation(state, reply))
+        .write('join-or-sync', this.partitionFor(groupId), ({ state }) => operation(state, reply), payer)
         .catch((failure: unknown) => {
           const error = toCoordinatorError(failure);
           if (error === 'UNKNOWN_SERVER_ERROR') this.#logger.error({ err: failure, groupId }, 'JoinGroup failed');

@@ -13,6 +13,7 @@ import type { Decoded, Message } from '../../../protocol/schema/table.ts';
 import { DecodeError } from '../../../protocol/wire/decode-error.ts';
 import { Reader } from '../../../protocol/wire/reader.ts';
 import { ZERO_UUID } from '../../../protocol/wire/uuid-text.ts';
+import { heapBytes } from '../../collections/heap-bytes.ts';
 import { keptCopy } from '../../collections/kept-copy.ts';
 import { MetadataVersion } from '../../metadata/features.ts';
 import { bodyOf, withPrefix } from '../runtime/record-bytes.ts';
@@ -79,6 +80,10 @@ export const groupRecordSerde = (metadataVersion: () => number): RecordSerde<Gro
     }
   },
 
+  heapBytes(record) {
+    return heapBytes(record) + derivedBytes(record);
+  },
+
   decode(key, value) {
     if (key === null) throw new DecodeError('a record of __consumer_offsets has no key');
     const type = new Reader(key).int16();
@@ -109,6 +114,31 @@ export const groupRecordSerde = (metadataVersion: () => number): RecordSerde<Gro
     }
   },
 });
+
+/** The empty maps and sets of a group. */
+export const GROUP_BYTES = 3000;
+/** The state of a share partition, on its share coordinator and on its leader. */
+export const SHARE_PARTITION_BYTES = 2000;
+
+/** The memory of what exists because of a record, but is not in it. */
+function derivedBytes({ kind, value }: GroupRecord): number {
+  switch (kind) {
+    case 'groupMetadata':
+    case 'ConsumerGroupMetadata':
+    case 'ShareGroupMetadata':
+    case 'StreamsGroupMetadata':
+      return GROUP_BYTES;
+    case 'StreamsGroupTopology':
+      // The topology as it was compared with the topics.
+      return heapBytes(value);
+    case 'ShareGroupStatePartitionMetadata': {
+      const topics = value === null ? [] : [...value.initializingTopics, ...value.initializedTopics];
+      return topics.reduce((sum, { partitions }) => sum + partitions.length * SHARE_PARTITION_BYTES, 0);
+    }
+    default:
+      return 0;
+  }
+}
 
 /** An offset's value with all fields. Missing ones get neutral defaults. */
 export function newOffsetCommitValue(

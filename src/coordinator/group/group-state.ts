@@ -2,6 +2,7 @@
  * The state of a partition of __consumer_offsets: the groups and offsets in its records, and the classic groups in
  * memory.
  */
+
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { Change, MetadataImage, TopicImage } from '../../metadata/image/image.ts';
 import type { Clock } from '../../platform/clock.ts';
@@ -11,6 +12,7 @@ import type { Decision } from '../runtime/decision.ts';
 import type { ShardPorts } from '../runtime/shard.ts';
 import type { ShardBackground } from '../runtime/shard-background.ts';
 import type { ShardTimers } from '../runtime/shard-timers.ts';
+import type { StateLedger } from '../runtime/state-budget.ts';
 import { LATEST, type Offset, type SnapshotRegistry, TimelineMap } from '../runtime/timeline.ts';
 import { ClassicAsGroup } from './classic/classic-as-group.ts';
 import { ClassicGroups } from './classic/classic-groups.ts';
@@ -44,6 +46,7 @@ export interface GroupStateOptions {
 
 export class GroupState {
   readonly registry: SnapshotRegistry;
+  readonly ledger: StateLedger;
   readonly timers: ShardTimers<GroupRecord>;
   readonly background: ShardBackground<GroupRecord>;
   readonly image: () => MetadataImage;
@@ -65,8 +68,9 @@ export class GroupState {
   newTopicsOffset = -1;
 
   constructor(ports: ShardPorts<GroupRecord>, { config, random, pace, counts }: GroupStateOptions) {
-    const { registry, timers, background, image, clock, logger } = ports;
+    const { registry, ledger, timers, background, image, clock, logger } = ports;
     this.registry = registry;
+    this.ledger = ledger;
     this.timers = timers;
     this.background = background;
     this.image = image;
@@ -79,6 +83,7 @@ export class GroupState {
     this.groups = new TimelineMap(registry);
     this.offsets = new OffsetStore(registry);
     this.classic = new ClassicGroups({
+      ledger,
       timers,
       clock,
       logger,

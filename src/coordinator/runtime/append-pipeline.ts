@@ -20,12 +20,14 @@ import type { Decision } from './decision.ts';
 import { type Completion, DeferredQueue } from './deferred-queue.ts';
 import type { TransactionalProducer, TransactionEnd } from './partition-writer.ts';
 import type { RecordSerde, Shard } from './shard.ts';
+import type { StateLedger } from './state-budget.ts';
 import type { Offset, SnapshotRegistry } from './timeline.ts';
 import { WriteTimeouts } from './write-timeouts.ts';
 
 export interface PipelineOptions<R> {
   readonly shard: Shard<R>;
   readonly registry: SnapshotRegistry;
+  readonly ledger: StateLedger;
   readonly serde: RecordSerde<R>;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -104,6 +106,7 @@ export class AppendPipeline<R> {
     const batch = this.#addBatch({ kind: 'end', end });
     batch.addCompletion(completion);
     this.#options.shard.replayEndTransaction(end.producerId, end.committed);
+    this.#options.ledger.transactionEnded(end.producerId, end.committed);
     this.#flush();
     if (!completion.isDone) this.#timeouts.add(completion);
   }
@@ -148,6 +151,8 @@ export class AppendPipeline<R> {
         return;
       }
       batch.append(serialized[i]!);
+      const { key, value } = serialized[i]!;
+      this.#options.ledger.recorded(key, value && (this.#options.serde.heapBytes?.(record) ?? 0), producerId);
     }
     if (this.#options.appendLingerMs === 0) this.#batches.at(-1)!.isDue = true;
     this.#flush();

@@ -56,11 +56,12 @@ export class CoordinatorRuntime<S extends Shard<R>, R> {
   /**
    * Runs an operation and writes its records. Rejects with a `KafkaError`: the operation's own, the reason why its
    * records were not committed, or NOT_COORDINATOR.
+   * @param client pays for the state that the operation adds (`StateBudget`)
    */
-  write<T>(name: string, partition: number, operation: WriteOperation<S, R, T>): Promise<T> {
+  write<T>(name: string, partition: number, operation: WriteOperation<S, R, T>, client?: string): Promise<T> {
     const runner = this.#runners.get(partition);
     if (runner === undefined) return Promise.reject(this.#absent(partition));
-    return runner.write(name, operation);
+    return runner.write(name, operation, client);
   }
 
   /** As `write`, but the records belong to the producer's transaction. They count when the transaction is committed. */
@@ -69,6 +70,7 @@ export class CoordinatorRuntime<S extends Shard<R>, R> {
     partition: number,
     producer: TransactionalProducer,
     operation: WriteOperation<S, R, T>,
+    client?: string,
   ): Promise<T> {
     const { topic, writer } = this.#options;
     if (!this.#runners.has(partition)) throw this.#absent(partition);
@@ -76,7 +78,7 @@ export class CoordinatorRuntime<S extends Shard<R>, R> {
     // The partition may have moved away meanwhile.
     const runner = this.#runners.get(partition);
     if (runner === undefined) throw this.#absent(partition);
-    return runner.write(name, operation, producer);
+    return runner.write(name, operation, client, producer);
   }
 
   /** Writes the end of a transaction to a partition, and applies or discards what the transaction has written there. */

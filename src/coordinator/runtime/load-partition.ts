@@ -1,8 +1,10 @@
 /** Loads a shard's state from its partition's log. */
+
 import { type BatchView, batches, records } from '../../../protocol/records/batch.ts';
 import { controlType } from '../../../protocol/records/control.ts';
 import type { PartitionWriter, TopicPartition } from './partition-writer.ts';
 import type { RecordSerde, Shard } from './shard.ts';
+import type { StateLedger } from './state-budget.ts';
 import type { Offset, SnapshotRegistry } from './timeline.ts';
 
 /** Replaying more at once would block the event loop for too long. */
@@ -14,6 +16,7 @@ export interface LoadOptions<R> {
   readonly shard: Shard<R>;
   readonly serde: RecordSerde<R>;
   readonly registry: SnapshotRegistry;
+  readonly ledger: StateLedger;
   /** `offsets.load.buffer.size` or the equivalent of another coordinator. */
   readonly bufferBytes: number;
   /** Checked after each read. Loading stops when it returns true. */
@@ -62,18 +65,25 @@ function wholeBatches(buffers: readonly Buffer[]): Iterable<BatchView> {
 }
 
 function replayBatch<R>(options: LoadOptions<R>, batch: BatchView): number {
-  const { shard, serde } = options;
+  const { shard, serde, ledger } = options;
   let numRecords = 0;
   for (const record of records(batch)) {
     if (batch.isControl) {
       const type = controlType(record);
-      if (type === 'commit' || type === 'abort') shard.replayEndTransaction(batch.producerId, type === 'commit');
+      if (type !== 'commit' && type !== 'abort') continue;
+      shard.replayEndTransaction(batch.producerId, type === 'commit');
+      ledger.transactionEnded(batch.producerId, type === 'commit');
       continue;
     }
     const decoded = serde.decode(record.key, record.value);
-    if (decoded === null) options.onUnknownRecord(record.offset);
-    else shard.replay(record.offset, batch.producerId, decoded);
     numRecords += 1;
+    if (decoded === null) {
+      options.onUnknownRecord(record.offset);
+      continue;
+    }
+    shard.replay(record.offset, batch.producerId, decoded);
+    const { key, value } = record;
+    if (key !== null) ledger.recorded(key, value && (serde.heapBytes?.(decoded) ?? 0), batch.producerId);
   }
   return numRecords;
 }

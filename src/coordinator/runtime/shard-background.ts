@@ -2,20 +2,24 @@
  * Long computations of a partition, in slices on the event loop. At most one runs for a key. They work on an image of the state.
  * Their results become decisions, which run in the partition's queue and see the state as it is then.
  */
+
 import type { Logger } from '../../platform/logging/logger.ts';
 import type { Scheduler } from '../../platform/scheduler.ts';
 import { InlineExecutor, type Job } from '../../platform/workers/executor.ts';
 import type { Decision } from './decision.ts';
 import type { TimerExecutor } from './shard-timers.ts';
+import type { StateLedger } from './state-budget.ts';
 
 export class ShardBackground<R> {
   readonly #executor: InlineExecutor;
   readonly #logger: Logger;
+  readonly #ledger: StateLedger;
   readonly #execute: TimerExecutor<R>;
   readonly #running = new Set<string>();
   #isClosed = false;
 
-  constructor(scheduler: Scheduler, logger: Logger, execute: TimerExecutor<R>) {
+  constructor(scheduler: Scheduler, logger: Logger, ledger: StateLedger, execute: TimerExecutor<R>) {
+    this.#ledger = ledger;
     this.#executor = new InlineExecutor({ scheduler });
     this.#logger = logger;
     this.#execute = execute;
@@ -34,12 +38,14 @@ export class ShardBackground<R> {
   ): void {
     if (this.#running.has(key)) throw new Error(`${key} is running already`);
     this.#running.add(key);
-    const decided = this.#executor.run(job, input).then((output) =>
-      this.#execute(key, () => {
+    const { client } = this.#ledger;
+    const decided = this.#executor.run(job, input).then((output) => {
+      const operation = (): Decision<R, void> => {
         this.#running.delete(key);
         return decide(output);
-      }),
-    );
+      };
+      return this.#execute(key, operation, client);
+    });
     decided.catch((err: unknown) => {
       this.#running.delete(key);
       if (!this.#isClosed) this.#logger.error({ err, key }, 'a computation of a coordinator failed');

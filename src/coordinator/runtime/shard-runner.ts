@@ -18,6 +18,7 @@ import { PendingWrite } from './pending-write.ts';
 import type { ReadOperation, RecordSerde, Shard, ShardPorts, WriteOperation } from './shard.ts';
 import { ShardBackground } from './shard-background.ts';
 import { ShardTimers, type TimerExecutor } from './shard-timers.ts';
+import { type StateBudget, StateLedger } from './state-budget.ts';
 import { SnapshotRegistry } from './timeline.ts';
 
 export type ShardState = 'INITIAL' | 'LOADING' | 'ACTIVE' | 'FAILED' | 'CLOSED';
@@ -38,6 +39,8 @@ export interface RunnerOptions<S extends Shard<R>, R> {
   readonly scheduler: Scheduler;
   readonly image: () => MetadataImage;
   readonly logger: Logger;
+  /** Default: the state is not limited. */
+  readonly budget?: StateBudget;
   readonly buildShard: (ports: ShardPorts<R>) => S;
   readonly appendLingerMs: number;
   readonly writeTimeoutMs: number;
@@ -51,6 +54,7 @@ export interface RunnerOptions<S extends Shard<R>, R> {
 interface Live<S, R> {
   readonly shard: S;
   readonly registry: SnapshotRegistry;
+  readonly ledger: StateLedger;
   readonly timers: ShardTimers<R>;
   readonly background: ShardBackground<R>;
   /** Null until the partition is loaded. */
@@ -110,15 +114,25 @@ export class ShardRunner<S extends Shard<R>, R> {
     this.#enqueue(() => this.#unload());
   }
 
-  /** With a producer, the records belong to its transaction, which the caller must have verified. */
+  /**
+   * @param client pays for the state that the operation adds (`StateBudget`)
+   * @param producer the records belong to its transaction, which the caller must have verified
+   */
   write<T>(
     name: string,
     operation: WriteOperation<S, R, T>,
+    client?: string,
     producer: TransactionalProducer | null = null,
   ): Promise<T> {
-    return this.#schedule(name, operation, (pipeline, write, shard) =>
-      pipeline.append(write.decide(shard), write, producer),
-    );
+    return this.#schedule(name, operation, (pipeline, write, shard) => {
+      const { ledger } = this.#live!;
+      ledger.client = client;
+      try {
+        pipeline.append(write.decide(shard), write, producer);
+      } finally {
+        ledger.client = undefined;
+      }
+    });
   }
 
   /** Writes the end of a transaction and applies it to the state. */
@@ -207,6 +221,7 @@ export class ShardRunner<S extends Shard<R>, R> {
         serde,
         shard: live.shard,
         registry: live.registry,
+        ledger: live.ledger,
         bufferBytes: loadBufferBytes,
         isCancelled: () => this.#live !== live,
         onUnknownRecord: (offset) => this.#logger.warn({ offset }, 'skipped a record of an unknown type'),
@@ -228,23 +243,25 @@ export class ShardRunner<S extends Shard<R>, R> {
   }
 
   #build(): Live<S, R> {
-    const { clock, scheduler, image, buildShard } = this.#options;
+    const { clock, scheduler, image, budget, buildShard } = this.#options;
     const { partition } = this;
     const logger = this.#logger;
     const registry = new SnapshotRegistry();
-    const execute: TimerExecutor<R> = (name, operation) => this.write(name, operation);
-    const timers = new ShardTimers<R>(clock, execute);
-    const background = new ShardBackground<R>(scheduler, logger, execute);
-    const shard = buildShard({ partition, registry, timers, background, clock, image, logger });
-    return { shard, registry, timers, background, pipeline: null, stopListening: () => {} };
+    const execute: TimerExecutor<R> = (name, operation, client) => this.write(name, operation, client);
+    const ledger = new StateLedger(budget, registry);
+    const timers = new ShardTimers<R>(clock, ledger, execute);
+    const background = new ShardBackground<R>(scheduler, logger, ledger, execute);
+    const shard = buildShard({ partition, registry, ledger, timers, background, clock, image, logger });
+    return { shard, registry, ledger, timers, background, pipeline: null, stopListening: () => {} };
   }
 
   #activate(live: Live<S, R>, { nextOffset }: LoadSummary): void {
     const { writer, serde, clock, appendLingerMs, writeTimeoutMs, compression, afterQueuedWork } = this.#options;
-    const { shard, registry } = live;
+    const { shard, registry, ledger } = live;
     const pipeline = new AppendPipeline<R>({
       shard,
       registry,
+      ledger,
       serde,
       clock,
       logger: this.#logger,
@@ -265,6 +282,7 @@ export class ShardRunner<S extends Shard<R>, R> {
       this.#enqueue(() => pipeline.onHighWatermark(highWatermark)),
     );
     this.#transition('ACTIVE');
+    ledger.onLoaded();
     pipeline.onHighWatermark(writer.highWatermark(this.partition));
     shard.onLoaded();
   }
@@ -291,6 +309,7 @@ export class ShardRunner<S extends Shard<R>, R> {
     this.#live = null;
     if (live === null) return;
     live.stopListening();
+    live.ledger.close();
     live.timers.close();
     live.background.close();
     live.pipeline?.close(notCoordinator(`partition ${this.partition.partition} any more`));

@@ -1,4 +1,5 @@
 /** The interface between a coordinator and its runtime: the state of one partition, and how records change it. */
+
 import type { MetadataImage } from '../../metadata/image/image.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { Logger } from '../../platform/logging/logger.ts';
@@ -6,6 +7,7 @@ import type { Decision } from './decision.ts';
 import type { TopicPartition } from './partition-writer.ts';
 import type { ShardBackground } from './shard-background.ts';
 import type { ShardTimers } from './shard-timers.ts';
+import type { StateLedger } from './state-budget.ts';
 import type { Offset, SnapshotRegistry } from './timeline.ts';
 
 /** The state of a partition. Only `replay` and `replayEndTransaction` change it, which are also used for loading. */
@@ -28,12 +30,15 @@ export interface RecordSerde<R> {
   encode(record: R): { readonly key: Buffer; readonly value: Buffer | null };
   /** Returns null for unknown records that may be skipped. Throws for damaged ones. */
   decode(key: Buffer | null, value: Buffer | null): R | null;
+  /** Estimates the memory of the state that a record creates. Without it, only keys count towards the `StateBudget`. */
+  heapBytes?(record: R): number;
 }
 
 /** The services that a shard gets. */
 export interface ShardPorts<R> {
   readonly partition: TopicPartition;
   readonly registry: SnapshotRegistry;
+  readonly ledger: StateLedger;
   readonly timers: ShardTimers<R>;
   readonly background: ShardBackground<R>;
   /** The latest metadata of the cluster. */

@@ -132,13 +132,18 @@ export class TimelineValue<T> implements Revertible<undefined> {
   }
 }
 
+type OnChange<V> = (before: V | undefined, after: V | undefined) => void;
+
 /** A map whose entries have a history. `undefined` marks a missing entry. */
 export class TimelineMap<K, V extends NonNullable<unknown>> implements Revertible<K> {
   readonly #registry: SnapshotRegistry;
   readonly #newest = new Map<K, Version<V | undefined>>();
+  readonly #onChange: OnChange<V> | undefined;
 
-  constructor(registry: SnapshotRegistry) {
+  /** @param onChange called when the latest value of an entry is written or reverted */
+  constructor(registry: SnapshotRegistry, onChange?: OnChange<V>) {
     this.#registry = registry;
+    this.#onChange = onChange;
   }
 
   get(key: K, at: Offset = LATEST): V | undefined {
@@ -179,6 +184,7 @@ export class TimelineMap<K, V extends NonNullable<unknown>> implements Revertibl
   #write(key: K, value: V | undefined): void {
     const since = this.#registry.newest;
     const newest = this.#newest.get(key);
+    this.#onChange?.(newest?.value, value);
     if (newest?.since === since) {
       newest.value = value;
       if (value === undefined && newest.older === undefined) this.#newest.delete(key);
@@ -189,7 +195,9 @@ export class TimelineMap<K, V extends NonNullable<unknown>> implements Revertibl
   }
 
   revert(key: K, offset: Offset): void {
-    const kept = versionAt(this.#newest.get(key), offset);
+    const newest = this.#newest.get(key);
+    const kept = versionAt(newest, offset);
+    this.#onChange?.(newest?.value, kept?.value);
     if (kept === undefined) this.#newest.delete(key);
     else this.#newest.set(key, kept);
   }

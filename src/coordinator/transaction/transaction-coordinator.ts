@@ -2,6 +2,7 @@
  * The transactions whose state is in partitions of __transaction_state that this broker leads. Methods reject with a
  * `KafkaError` if the whole request fails.
  */
+
 import { type ErrorName, KafkaError } from '../../../protocol/errors.ts';
 import { partitionForKey } from '../../collections/java-hash.ts';
 import { TRANSACTION_STATE_TOPIC } from '../../config/system-topics.ts';
@@ -13,6 +14,8 @@ import type { Coordinator } from '../coordinators.ts';
 import { CoordinatorRuntime } from '../runtime/coordinator-runtime.ts';
 import { asCoordinatorError, fulfilled, toCoordinatorError } from '../runtime/errors.ts';
 import type { PartitionWriter } from '../runtime/partition-writer.ts';
+import type { WriteOperation } from '../runtime/shard.ts';
+import type { StateBudget } from '../runtime/state-budget.ts';
 import type { TransactionCoordinatorConfig } from './config.ts';
 import { concurrentTransactions, type DecisionContext, type TransactionDecision } from './decision.ts';
 import { endTransaction } from './end-transaction.ts';
@@ -44,6 +47,7 @@ export interface TransactionCoordinatorOptions {
   readonly image: () => MetadataImage;
   readonly logger: Logger;
   readonly config: TransactionCoordinatorConfig;
+  readonly budget: StateBudget;
   /** The number of partitions of __transaction_state. */
   readonly numPartitions: () => number;
   /** The finalized transaction.version. */
@@ -77,6 +81,7 @@ export class TransactionCoordinator implements Coordinator {
       logger,
       topic: TRANSACTION_STATE_TOPIC,
       serde: transactionRecordSerde(transactionVersion),
+      budget: options.budget,
       buildShard: (ports) => new TransactionShard(ports, (shard) => this.#continueEndings(shard)),
       // Requests that arrive while a batch is written share the next one.
       appendLingerMs: 0,
@@ -121,14 +126,18 @@ export class TransactionCoordinator implements Coordinator {
   /**
    * The producer's identity. Rejects with CONCURRENT_TRANSACTIONS if it has to abort an open transaction first; the
    * producer then tries again.
+   * @param payer the client that is charged for a new transactional ID (`StateBudget`)
    */
-  async initProducerId(request: InitProducerIdRequest): Promise<ProducerIdentity> {
+  async initProducerId(request: InitProducerIdRequest, payer?: string): Promise<ProducerIdentity> {
     const { transactionalId } = request;
     requireId(transactionalId);
     checkInitRequest(request, this.#options.config);
     await this.#options.producerIds.reserve();
-    const producer = await this.#decide('init-producer-id', transactionalId, (transaction, context) =>
-      initProducerId(transaction, request, context),
+    const producer = await this.#decide(
+      'init-producer-id',
+      transactionalId,
+      (transaction, context) => initProducerId(transaction, request, context),
+      payer,
     );
     if (producer === null) throw concurrentTransactions(transactionalId);
     return producer;
@@ -231,10 +240,11 @@ export class TransactionCoordinator implements Coordinator {
     name: string,
     transactionalId: string,
     operation: (transaction: Transaction | undefined, context: DecisionContext) => TransactionDecision<T>,
+    payer?: string,
   ): Promise<T> {
     await this.#endings.ended(transactionalId, this.#options.config.markerWaitMaxMs);
     try {
-      return await this.#write(name, transactionalId, operation);
+      return await this.#write(name, transactionalId, operation, payer);
     } catch (failure) {
       throw asCoordinatorError(failure);
     }
@@ -244,16 +254,19 @@ export class TransactionCoordinator implements Coordinator {
     name: string,
     transactionalId: string,
     operation: (transaction: Transaction | undefined, context: DecisionContext) => TransactionDecision<T>,
+    payer?: string,
   ): Promise<T> {
-    return this.#runtime.write(name, this.partitionFor(transactionalId), ({ transactions }) => {
-      const { next, response } = operation(transactions.get(transactionalId), this.#context());
+    const decide: WriteOperation<TransactionShard, TransactionRecord, T> = (shard) => {
+      const { next, response } = operation(shard.transactions.get(transactionalId), this.#context());
       if (next === null) return { records: [], response };
+      shard.checkBudget(transactionalId, next);
       return {
         records: [{ transactionalId, transaction: next }],
         response,
         onCompleted: isEnding(next) ? (error) => this.#onDecided(transactionalId, next, error) : undefined,
       };
-    });
+    };
+    return this.#runtime.write(name, this.partitionFor(transactionalId), decide, payer);
   }
 
   #context(): DecisionContext {

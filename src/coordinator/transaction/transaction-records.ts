@@ -2,12 +2,15 @@
  * Encodes and decodes records of __transaction_state (Kafka's `TransactionLog`). A key is the record type (int16) and
  * the transactional id; a value is the version (int16) and the state. A null value removes the id.
  */
+
 import { codec } from '../../../protocol/codec.ts';
 import { transactionLogKey, transactionLogValue } from '../../../protocol/schema/records/transaction-log.ts';
 import { type Decoded, versionRange } from '../../../protocol/schema/table.ts';
 import { DecodeError } from '../../../protocol/wire/decode-error.ts';
 import { Reader } from '../../../protocol/wire/reader.ts';
 import { Writer } from '../../../protocol/wire/writer.ts';
+import { heapBytes } from '../../collections/heap-bytes.ts';
+import { withPrefix } from '../runtime/record-bytes.ts';
 import type { RecordSerde } from '../runtime/shard.ts';
 import { STATES, stateWithId } from './states.ts';
 import { NONE, type Transaction } from './transaction.ts';
@@ -24,12 +27,12 @@ const KEY_VERSION = 0;
 export function transactionRecordSerde(transactionVersion: () => number): RecordSerde<TransactionRecord> {
   return {
     encode({ transactionalId, transaction }) {
-      const key = new Writer(64);
-      key.int16(TRANSACTION_LOG);
-      codec(transactionLogKey, KEY_VERSION).encode({ transactionalId }, key);
+      const key = transactionKey(transactionalId);
       const version = transactionVersion() >= 1 ? 1 : 0;
-      return { key: key.toBuffer(), value: transaction === null ? null : encodeValue(transaction, version) };
+      return { key, value: transaction === null ? null : encodeValue(transaction, version) };
     },
+
+    heapBytes,
 
     decode(key, value) {
       if (key === null) throw new DecodeError('a record of __transaction_state has no key');
@@ -44,6 +47,10 @@ export function transactionRecordSerde(transactionVersion: () => number): Record
       return { transactionalId, transaction: fromValue(codec(transactionLogValue, version).decode(valueReader)) };
     },
   };
+}
+
+export function transactionKey(transactionalId: string): Buffer {
+  return withPrefix(TRANSACTION_LOG, transactionLogKey, KEY_VERSION, { transactionalId });
 }
 
 function encodeValue(transaction: Transaction, version: number): Buffer {

@@ -6,6 +6,7 @@ import {
 } from '../../../src/coordinator/group/config.ts';
 import { GroupCoordinator } from '../../../src/coordinator/group/group-coordinator.ts';
 import type { FetchedOffset, OffsetToCommit } from '../../../src/coordinator/group/requests.ts';
+import { StateBudget } from '../../../src/coordinator/runtime/state-budget.ts';
 import { emptyImage, type MetadataImage } from '../../../src/metadata/image/image.ts';
 import { SimulatedClock } from '../../../src/platform/clock.ts';
 import { silentLogger } from '../../../src/platform/logging/logger.ts';
@@ -48,6 +49,7 @@ export interface JoinOptions {
 export class GroupFixture {
   readonly clock = new SimulatedClock();
   readonly persister = new FakePersister();
+  readonly budget = new StateBudget(Number.POSITIVE_INFINITY, this.clock, silentLogger);
   readonly writer: FakePartitionWriter;
   readonly coordinator: GroupCoordinator;
   image: MetadataImage = emptyImage('cluster');
@@ -62,6 +64,7 @@ export class GroupFixture {
       logger: silentLogger,
       random: seededRandom(1),
       config: { ...DEFAULT_GROUP_COORDINATOR_CONFIG, ...config },
+      budget: this.budget,
       persister: this.persister,
       numPartitions: () => numPartitions,
       afterQueuedWork: queueMicrotask,

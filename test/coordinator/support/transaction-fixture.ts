@@ -1,6 +1,7 @@
 import type { ErrorName } from '../../../protocol/errors.ts';
 import { batches, records } from '../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
+import { StateBudget } from '../../../src/coordinator/runtime/state-budget.ts';
 import {
   DEFAULT_TRANSACTION_COORDINATOR_CONFIG,
   type TransactionCoordinatorConfig,
@@ -101,6 +102,7 @@ export class TransactionFixture {
       image: () => emptyImage('cluster'),
       logger: warningsLogger(this.lines),
       config: { ...DEFAULT_TRANSACTION_COORDINATOR_CONFIG, ...config },
+      budget: new StateBudget(Number.POSITIVE_INFINITY, this.clock, warningsLogger(this.lines)),
       numPartitions: () => numPartitions,
       transactionVersion: () => this.transactionVersion,
       producerIds: { reserve: () => Promise.resolve(), take: () => this.#nextProducerId++ },

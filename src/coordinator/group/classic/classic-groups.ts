@@ -1,12 +1,14 @@
 /** The classic groups of a partition that are in memory, and the services that they need. */
+
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { Clock } from '../../../platform/clock.ts';
 import type { Logger } from '../../../platform/logging/logger.ts';
 import type { Random } from '../../../platform/random.ts';
 import type { Decision } from '../../runtime/decision.ts';
 import type { ShardTimers } from '../../runtime/shard-timers.ts';
+import type { StateLedger } from '../../runtime/state-budget.ts';
 import type { GroupCoordinatorConfig } from '../config.ts';
-import type { GroupMetadataValue, GroupRecord } from '../group-records.ts';
+import { GROUP_BYTES, type GroupMetadataValue, type GroupRecord } from '../group-records.ts';
 import type { ClassicGroup } from './group.ts';
 import { groupFromRecord, newClassicGroup } from './group-record.ts';
 
@@ -15,6 +17,7 @@ export type GroupDecision<T = void> = Decision<GroupRecord, T>;
 export const NOTHING: GroupDecision = { records: [], response: undefined };
 
 export interface ClassicGroupsOptions {
+  readonly ledger: StateLedger;
   readonly timers: ShardTimers<GroupRecord>;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -28,6 +31,7 @@ export interface ClassicGroupsOptions {
 }
 
 export class ClassicGroups {
+  readonly ledger: StateLedger;
   readonly timers: ShardTimers<GroupRecord>;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -39,27 +43,35 @@ export class ClassicGroups {
    * if another broker takes over.
    */
   readonly formerEpochs = new Map<string, ReadonlyMap<string, number>>();
-  readonly #saved: ClassicGroupsOptions['saved'];
+  readonly saved: ClassicGroupsOptions['saved'];
   readonly #live = new Map<string, ClassicGroup>();
 
   constructor(options: ClassicGroupsOptions) {
+    this.ledger = options.ledger;
     this.timers = options.timers;
     this.clock = options.clock;
     this.logger = options.logger;
     this.random = options.random;
     this.config = options.config;
-    this.#saved = options.saved;
+    this.saved = options.saved;
   }
 
   /** Returns the group. If only its record exists, creates it from that. */
   get(groupId: string): ClassicGroup | undefined {
     const live = this.#live.get(groupId);
     if (live !== undefined) return live;
-    const saved = this.#saved(groupId);
+    const saved = this.saved(groupId);
     if (saved === undefined) return undefined;
     const group = this.peek(groupId, saved);
-    this.#live.set(groupId, group);
+    if (saved !== null) this.#live.set(groupId, group);
     return group;
+  }
+
+  /** A member joins. Until then, a group that has only offsets is not kept in memory, because nobody would pay for it. */
+  keep(group: ClassicGroup): void {
+    if (this.#live.has(group.groupId)) return;
+    this.#live.set(group.groupId, group);
+    group.charge = this.ledger.charge(GROUP_BYTES);
   }
 
   /** A group for reading, which stays in memory only if it is there already. */
@@ -97,6 +109,7 @@ export class ClassicGroups {
     const group = this.#live.get(groupId);
     this.#live.delete(groupId);
     this.formerEpochs.delete(groupId);
+    group?.releaseCharges();
     group?.transition('DEAD', this.clock.now());
     return group;
   }

@@ -2,7 +2,9 @@
  * A classic group in memory: its members, joining members, and the protocol. Rebalances happen only in memory. A
  * completed generation becomes a record, from which the group is restored when its partition is loaded.
  */
+
 import { KafkaError } from '../../../../protocol/errors.ts';
+import type { Charge } from '../../runtime/state-budget.ts';
 import type { MemberProtocol } from '../requests.ts';
 import { type ClassicMember, EMPTY_ASSIGNMENT } from './member.ts';
 import { CONSUMER_PROTOCOL_TYPE, commonProtocols, electProtocol, subscribedTopics } from './protocols.ts';
@@ -32,6 +34,8 @@ export class ClassicGroup {
   stateTimestampMs: number | null;
   /** Null if the subscriptions are unknown or cannot be decoded. */
   subscribedTopics: ReadonlySet<string> | null = null;
+  /** For what its record does not cover, such as `subscribedTopics`. */
+  charge: Charge | undefined;
   /** Whether a member joined since the first rebalance's delay began. */
   newMemberAdded = false;
   readonly #members = new Map<string, ClassicMember>();
@@ -148,6 +152,7 @@ export class ClassicGroup {
   remove(memberId: string): void {
     const member = this.#members.get(memberId);
     this.#members.delete(memberId);
+    member?.charge?.release();
     if (member?.groupInstanceId != null) this.#staticMembers.delete(member.groupInstanceId);
     if (this.leaderId === memberId) this.leaderId = this.#members.keys().next().value ?? null;
     this.pendingJoin.delete(memberId);
@@ -227,6 +232,12 @@ export class ClassicGroup {
     this.transition(this.size === 0 ? 'EMPTY' : 'COMPLETING_REBALANCE', nowMs);
     this.#learnTopics();
     this.pendingSync.clear();
+  }
+
+  /** The group is removed from memory. */
+  releaseCharges(): void {
+    this.charge?.release();
+    for (const { charge } of this.#members.values()) charge?.release();
   }
 
   clearAssignments(): void {

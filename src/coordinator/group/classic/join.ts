@@ -1,7 +1,11 @@
 /** JoinGroup: adds members to a group and starts rebalances. */
+
 import { type ErrorName, toKafkaError } from '../../../../protocol/errors.ts';
+import { heapBytes } from '../../../collections/heap-bytes.ts';
 import type { Random } from '../../../platform/random.ts';
 import { toCoordinatorError } from '../../runtime/errors.ts';
+import { TIMER_BYTES } from '../../runtime/shard-timers.ts';
+import { GROUP_BYTES } from '../group-records.ts';
 import { type ClassicGroups, type GroupDecision, NOTHING } from './classic-groups.ts';
 import type { ClassicGroup } from './group.ts';
 import { emptyGroupRecord } from './group-record.ts';
@@ -15,11 +19,18 @@ const NO_MEMBER_ID = '';
 /** How long a new member, which does not know its id yet, may wait in a rebalance. */
 const NEW_MEMBER_TIMEOUT_MS = 5 * 60 * 1000;
 
+/** What a JoinGroup request ordinarily has beside its protocols. A known member needs no budget for it. */
+const REJOIN_BYTES = 2000;
+
 export function joinGroup(groups: ClassicGroups, join: Join): GroupDecision {
   const { groupId, memberId } = join;
   const group = groups.get(groupId);
-  if (group !== undefined) return joinExistingGroup(groups, group, join);
-  if (memberId !== NO_MEMBER_ID) return refuse(join, 'UNKNOWN_MEMBER_ID', memberId);
+  if (group === undefined && memberId !== NO_MEMBER_ID) return refuse(join, 'UNKNOWN_MEMBER_ID', memberId);
+  if (!isWithinBudget(groups, group, join)) return refuse(join, 'GROUP_MAX_SIZE_REACHED', memberId);
+  if (group !== undefined) {
+    groups.keep(group);
+    return joinExistingGroup(groups, group, join);
+  }
 
   const createdMs = groups.clock.now();
   const created = groups.create(groupId);
@@ -31,6 +42,15 @@ export function joinGroup(groups: ClassicGroups, join: Join): GroupDecision {
       if (error !== null) refuse(join, toCoordinatorError(error), NO_MEMBER_ID);
     },
   };
+}
+
+/** A member that rejoins pays only for what it adds. */
+function isWithinBudget({ ledger }: ClassicGroups, group: ClassicGroup | undefined, join: Join): boolean {
+  const { memberId, groupInstanceId } = join;
+  const member = group?.member(groupInstanceId === null ? memberId : (group.staticMemberId(groupInstanceId) ?? ''));
+  const bytes = heapBytes(join);
+  if (member === undefined) return ledger.admits(bytes + TIMER_BYTES + (group?.size ? 0 : GROUP_BYTES), 'new');
+  return ledger.admits(bytes - heapBytes(member.protocols) - REJOIN_BYTES, 'growth');
 }
 
 function joinExistingGroup(groups: ClassicGroups, group: ClassicGroup, join: Join): GroupDecision {
@@ -87,7 +107,7 @@ function uuid(random: Random): string {
 function addMember(groups: ClassicGroups, group: ClassicGroup, join: Join, memberId: string): GroupDecision {
   const member = new ClassicMember({ ...join, memberId });
   member.isNew = true;
-  member.awaitingJoin = join.reply;
+  member.update(join, groups.ledger);
   if (group.isIn('PREPARING_REBALANCE') && group.previousState === 'EMPTY') group.newMemberAdded = true;
   group.add(member);
   restartSession(groups, group, member, NEW_MEMBER_TIMEOUT_MS);
@@ -126,7 +146,7 @@ function joinAsKnown(groups: ClassicGroups, group: ClassicGroup, join: Join): Gr
 }
 
 function rejoin(groups: ClassicGroups, group: ClassicGroup, member: ClassicMember, join: Join): GroupDecision {
-  member.update(join);
+  member.update(join, groups.ledger);
   return rebalanceOrCompleteJoin(groups, group, `${member.memberId} rejoins; client reason: ${join.reason}`);
 }
 

@@ -1,3 +1,5 @@
+import { heapBytes } from '../../../collections/heap-bytes.ts';
+import type { Charge, StateLedger } from '../../runtime/state-budget.ts';
 import type { JoinRequest, JoinResult, MemberProtocol, SyncResult } from '../requests.ts';
 
 /** Answers a request; later calls do nothing. */
@@ -38,6 +40,8 @@ export class ClassicMember {
   isNew = false;
   awaitingJoin: Reply<JoinResult> | null = null;
   awaitingSync: Reply<SyncResult> | null = null;
+  /** For its latest JoinGroup request, which no record contains in full. */
+  charge: Charge | undefined;
 
   constructor(facts: MemberFacts) {
     this.memberId = facts.memberId;
@@ -52,7 +56,9 @@ export class ClassicMember {
   }
 
   /** Takes over the member's new description. A pending JoinGroup of the same member is answered. */
-  update(join: Join): void {
+  update(join: Join, ledger: StateLedger): void {
+    this.charge?.release();
+    this.charge = ledger.charge(heapBytes(join));
     this.protocols = join.protocols;
     this.rebalanceTimeoutMs = join.rebalanceTimeoutMs;
     this.sessionTimeoutMs = join.sessionTimeoutMs;

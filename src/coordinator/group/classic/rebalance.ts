@@ -1,5 +1,7 @@
 /** The rebalance of a classic group: waits for members to join, then for the leader's assignment. */
+
 import type { ErrorName } from '../../../../protocol/errors.ts';
+import { heapBytes } from '../../../collections/heap-bytes.ts';
 import type { Generation, JoinResult } from '../requests.ts';
 import {
   type ClassicGroups,
@@ -142,6 +144,8 @@ function completeJoin(groups: ClassicGroups, group: ClassicGroup): GroupDecision
     return NOTHING;
   }
   group.startGeneration(groups.clock.now());
+  group.charge?.release();
+  group.charge = groups.ledger.charge(heapBytes(group.subscribedTopics));
   groups.formerEpochs.delete(groupId);
   if (group.isIn('EMPTY')) return becomeEmpty(groups, group);
   announceGeneration(groups, group);

@@ -1,6 +1,6 @@
 /** Handles a static member that joins without its member id, for instance after a restart (KIP-345). */
 import { toCoordinatorError } from '../../runtime/errors.ts';
-import type { ClassicGroups, GroupDecision } from './classic-groups.ts';
+import { type ClassicGroups, type GroupDecision, sessionTimer } from './classic-groups.ts';
 import type { ClassicGroup } from './group.ts';
 import { groupRecord } from './group-record.ts';
 import { ClassicMember, type Join } from './member.ts';
@@ -26,7 +26,8 @@ export function joinAsKnownInstance(
   old.answerSync({ error: 'FENCED_INSTANCE_ID' });
   const member = new ClassicMember({ ...old, memberId: newMemberId });
   group.replaceStatic(oldMemberId, member);
-  member.update(join);
+  groups.timers.cancel(sessionTimer(group.groupId, oldMemberId));
+  member.update(join, groups.ledger);
   restartSession(groups, group, member);
 
   if (group.isIn('COMPLETING_REBALANCE')) {

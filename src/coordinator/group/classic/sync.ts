@@ -52,6 +52,9 @@ function awaitAssignment(
   request: SyncRequest,
   reply: Reply<SyncResult>,
 ): GroupDecision {
+  if (group.isLeader(member.memberId) && !groups.ledger.admits(addedBytes(groups, request), 'growth')) {
+    return refuse(reply, 'GROUP_MAX_SIZE_REACHED');
+  }
   // Answers an earlier SyncGroup of the member, probably from a closed connection.
   member.answerSync({ error: 'REBALANCE_IN_PROGRESS' });
   member.awaitingSync = reply;
@@ -72,6 +75,14 @@ function awaitAssignment(
       else fail(groups, group, error);
     },
   };
+}
+
+/** How much larger the assignments are than those of the previous generation. */
+function addedBytes(groups: ClassicGroups, { groupId, assignments }: SyncRequest): number {
+  let bytes = 0;
+  for (const { length } of assignments.values()) bytes += length;
+  for (const { assignment } of groups.saved(groupId)?.members ?? []) bytes -= assignment.length;
+  return bytes;
 }
 
 function assign(groups: ClassicGroups, group: ClassicGroup, assignments: ReadonlyMap<string, Buffer>): void {

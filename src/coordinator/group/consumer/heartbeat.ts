@@ -10,7 +10,7 @@ import {
   JOINING_EPOCH,
   LEAVING_EPOCH,
 } from '../modern/current-assignment.ts';
-import { checkSize, senderOf } from '../modern/members.ts';
+import { checkBudget, checkSize, senderOf } from '../modern/members.ts';
 import type { ModernRecord } from '../modern/modern-records.ts';
 import { ConsumerGroup } from './consumer-group.ts';
 import { leaveGroup } from './leave.ts';
@@ -48,6 +48,7 @@ function continueMembership(
   checkSize(group, sender, state.config.consumerMaxSize);
   const { member: before } = sender;
   const subscription = updatedSubscription(before.subscription, request, client);
+  checkBudget(state.ledger, group, sender, subscription);
   const { epoch, current } = progress(state, group, { sender, subscription, reported }, records);
   refreshPatterns(state, group, subscription.subscribedTopicRegex, client.mayDescribe);
   if (ofType.length > 0) consumerSessions.restart(state, group);

@@ -1,5 +1,9 @@
 /** Finds or creates the member that sends a heartbeat, and checks its epoch. Kafka's rules for dynamic and static members. */
+
 import { KafkaError } from '../../../../protocol/errors.ts';
+import { heapBytes } from '../../../collections/heap-bytes.ts';
+import { TIMER_BYTES } from '../../runtime/shard-timers.ts';
+import type { StateLedger } from '../../runtime/state-budget.ts';
 import { AWAY_EPOCH, JOINING_EPOCH, type OwnedPartitions, type ReportedPartitions } from './current-assignment.ts';
 import type { ModernGroup } from './modern-group.ts';
 import type { ModernRecord } from './modern-records.ts';
@@ -91,6 +95,27 @@ export function checkSize<M extends ModernMember>(group: ModernGroup<M>, sender:
   if (group.members.has(memberId) || group.roster().numMembers < maxSize) return;
   const message = `The ${group.type} group has reached its maximum capacity of ${maxSize} members.`;
   throw new KafkaError('GROUP_MAX_SIZE_REACHED', message);
+}
+
+/**
+ * Checks the client's share of the `StateBudget`. A member whose subscription does not grow always passes.
+ * @param groupBytes what the member adds to the group, beside itself
+ * @throws GROUP_MAX_SIZE_REACHED
+ */
+export function checkBudget<M extends ModernMember>(
+  ledger: StateLedger,
+  group: ModernGroup<M>,
+  { member, replaced }: Sender<M>,
+  subscription: M['subscription'],
+  groupBytes = 0,
+): void {
+  const isKnown = group.members.has(member.memberId);
+  if (isKnown && subscription === member.subscription) return;
+  // A new ID is in the keys of three records, and in a timer.
+  const idBytes = isKnown ? 0 : TIMER_BYTES + 4 * heapBytes([group.groupId, member.memberId]);
+  const bytes = groupBytes + idBytes + heapBytes(subscription);
+  if (!isKnown && replaced === null) ledger.check(bytes, 'new', 'GROUP_MAX_SIZE_REACHED');
+  else ledger.check(bytes - heapBytes(member.subscription), 'growth', 'GROUP_MAX_SIZE_REACHED');
 }
 
 /** @throws UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID */

@@ -10,7 +10,7 @@ import {
   JOINING_EPOCH,
   LEAVING_EPOCH,
 } from '../modern/current-assignment.ts';
-import { checkNotEmpty, checkSize, invalidRequest, senderOf } from '../modern/members.ts';
+import { checkBudget, checkNotEmpty, checkSize, invalidRequest, senderOf } from '../modern/members.ts';
 import type { ModernRecord } from '../modern/modern-records.ts';
 import { Sessions } from '../modern/sessions.ts';
 import { type NextGroup, nextMembers, type Target, updatedTarget } from '../modern/targets.ts';
@@ -80,6 +80,7 @@ export function shareHeartbeat(
   const { member: before } = sender;
   const member = { ...before, subscription: updatedSubscription(before, request, client) };
   const { subscription } = member;
+  checkBudget(state.ledger, group, sender, subscription);
   if (subscription !== before.subscription) records.push(subscriptionRecord(groupId, memberId, subscription));
   const hasNewTopics = !isDeepStrictEqual(subscription.subscribedTopicNames, before.subscription.subscribedTopicNames);
   const next = { group, member, replacedId: null };

@@ -25,7 +25,7 @@ import {
 
 export interface ShareGroupsOptions {
   /** Resolves when the operation's records are committed. */
-  write<T>(groupId: string, name: string, operation: (state: GroupState) => GroupWrite<T>): Promise<T>;
+  write<T>(groupId: string, name: string, operation: (state: GroupState) => GroupWrite<T>, payer?: string): Promise<T>;
   read<T>(groupId: string, operation: (state: GroupState, committed: Offset) => T): Promise<T>;
   readonly persister: Persister;
   readonly image: () => MetadataImage;
@@ -45,14 +45,13 @@ export class ShareGroups {
   }
 
   /** The answer does not wait for the initialization of new partitions. A later one has them. */
-  async heartbeat(request: ShareHeartbeat, client: ShareClient): Promise<HeartbeatAnswer> {
+  async heartbeat(request: ShareHeartbeat, client: ShareClient, payer?: string): Promise<HeartbeatAnswer> {
     checkShareHeartbeat(request);
     const { groupId } = request;
-    const outcome = await this.#options.write(groupId, 'share-heartbeat', (state) =>
-      shareHeartbeat(state, request, client),
-    );
+    const beat = (state: GroupState) => shareHeartbeat(state, request, client);
+    const outcome = await this.#options.write(groupId, 'share-heartbeat', beat, payer);
     if (outcome.needsState && !this.#changes.has(groupId))
-      void this.#inTurn(groupId, () => this.#initializeNew(groupId));
+      void this.#inTurn(groupId, () => this.#initializeNew(groupId, payer));
     return outcome.answer;
   }
 
@@ -70,10 +69,14 @@ export class ShareGroups {
   }
 
   /** Lets an empty or new group begin at these offsets of existing partitions. Its records in flight are forgotten. */
-  alterOffsets(groupId: string, startOffsets: StartOffsets): Promise<Failures> {
+  alterOffsets(groupId: string, startOffsets: StartOffsets, payer?: string): Promise<Failures> {
     return this.#inTurn(groupId, async () => {
       const begin = (state: GroupState) => beginAlteration(state, groupId, startOffsets);
-      return this.#initialize(groupId, await this.#options.write(groupId, 'alter-share-offsets', begin), 'partition');
+      return this.#initialize(
+        groupId,
+        await this.#options.write(groupId, 'alter-share-offsets', begin, payer),
+        'partition',
+      );
     });
   }
 
@@ -106,12 +109,11 @@ export class ShareGroups {
   }
 
   /** Never rejects: a later heartbeat starts another attempt. */
-  async #initializeNew(groupId: string): Promise<void> {
+  async #initializeNew(groupId: string, payer: string | undefined): Promise<void> {
     const { write, logger } = this.#options;
     try {
-      const initialization = await write(groupId, 'initialize-share-state', (state) =>
-        beginInitialization(state, groupId),
-      );
+      const begin = (state: GroupState) => beginInitialization(state, groupId);
+      const initialization = await write(groupId, 'initialize-share-state', begin, payer);
       const [errors] = (await this.#initialize(groupId, initialization, 'topic')).values();
       const [err] = errors?.values() ?? [];
       if (err !== undefined)

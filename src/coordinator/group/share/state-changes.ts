@@ -1,7 +1,10 @@
 /** The group's decisions before and after it asks the share coordinators to initialize or delete state. */
+
 import { KafkaError } from '../../../../protocol/errors.ts';
+import type { Demand } from '../../runtime/state-budget.ts';
 import { UNINITIALIZED } from '../../share/persister.ts';
 import type { Assignment } from '../assignors/assignor.ts';
+import { SHARE_PARTITION_BYTES } from '../group-records.ts';
 import type { GroupState, GroupWrite } from '../group-state.ts';
 import type { ModernRecord } from '../modern/modern-records.ts';
 import { existingOrNewShareGroup, existingShareGroup } from './find-group.ts';
@@ -55,6 +58,7 @@ export function beginInitialization(state: GroupState, groupId: string): GroupWr
     new Map(topics.map(({ id, partitions }) => [id, [...partitions.keys()]])),
     before.initialized,
   );
+  checkBudget(state, missing, 'growth');
   const startOffsets = new Map<string, ReadonlyMap<number, number>>();
   for (const [topicId, partitions] of missing) {
     // Partitions that were added to a topic of the group are read from their beginning, so that no record is missed.
@@ -82,6 +86,7 @@ export function beginAlteration(
   const group = existingOrNewShareGroup(state, groupId);
   checkEmpty(group);
   const partitions = new Map(Array.from(startOffsets, ([topicId, offsets]) => [topicId, [...offsets.keys()]]));
+  checkBudget(state, difference(partitions, group.statePartitions.get().initialized), 'new');
   const after = startInitializing(group.statePartitions.get(), partitions);
   return {
     records: partitions.size === 0 ? [] : changed(state, group, after),
@@ -137,6 +142,13 @@ export function forgetDeletedTopics(state: GroupState): ModernRecord[] {
 
 function changed(state: GroupState, { groupId }: ShareGroup, partitions: StatePartitions): ModernRecord[] {
   return [statePartitionsRecord(groupId, partitions, state.image())];
+}
+
+/** Share coordinators are called only by brokers, so their state is charged here, where the client is known. */
+function checkBudget({ ledger }: GroupState, added: Assignment, demand: Demand): void {
+  let bytes = 0;
+  for (const { length } of added.values()) bytes += length * SHARE_PARTITION_BYTES;
+  ledger.check(bytes, demand, 'POLICY_VIOLATION');
 }
 
 function checkEmpty(group: ShareGroup): void {

@@ -1,6 +1,8 @@
 /** StreamsGroupHeartbeat: members join and leave, report their tasks, and learn their assignment and the state of the group. */
+
 import { isDeepStrictEqual } from 'node:util';
 import { KafkaError } from '../../../../protocol/errors.ts';
+import { heapBytes } from '../../../collections/heap-bytes.ts';
 import type { GroupRecord } from '../group-records.ts';
 import type { GroupState, GroupWrite } from '../group-state.ts';
 import {
@@ -12,7 +14,7 @@ import {
   MemberState,
 } from '../modern/current-assignment.ts';
 import type { MemberPhase } from '../modern/heartbeat-pace.ts';
-import { checkSize, senderOf } from '../modern/members.ts';
+import { checkBudget, checkSize, senderOf } from '../modern/members.ts';
 import type { ModernRecord } from '../modern/modern-records.ts';
 import { nextMembers } from '../modern/targets.ts';
 import { checkedTopology, topologyOf } from './check-topology.ts';
@@ -110,11 +112,24 @@ function turnOf(
   const sender = senderOf(group, request, reported, records);
   checkSize(group, sender, state.config.streamsMaxSize);
   const details = updatedDetails(sender.member.subscription, request, client);
+  checkBudget(state.ledger, group, sender, details, group.topology() === null ? 2 * heapBytes(request.topology) : 0);
   const topology = checkedTopology(state, group, topologyOf(group, request.topology, records));
   checkReportedTasks(request, topology);
-  const offsets = updatedOffsets(group.taskOffsets.get(request.memberId), request);
-  if (offsets !== undefined) group.taskOffsets.set(request.memberId, offsets);
+  keepTaskOffsets(state, group, request);
   return { sender, details, topology, reported };
+}
+
+/** Task offsets are only hints for the assignor. Beyond the client's budget they are ignored, and the heartbeat succeeds. */
+function keepTaskOffsets(state: GroupState, group: StreamsGroup, request: StreamsHeartbeat): void {
+  const old = group.taskOffsets.get(request.memberId);
+  const offsets = updatedOffsets(old, request);
+  if (offsets === undefined || offsets === old) return;
+  const bytes = heapBytes(offsets);
+  if (!state.ledger.admits(bytes - (old?.charge?.bytes ?? 0), 'new')) return;
+  old?.charge?.release();
+  // The object of a new group is replaced when its first records are replayed.
+  const isRetained = state.streamsGroup(group.groupId) === group;
+  group.taskOffsets.set(request.memberId, isRetained ? { ...offsets, charge: state.ledger.charge(bytes) } : offsets);
 }
 
 function statusesOf(

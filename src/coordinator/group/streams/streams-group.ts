@@ -1,4 +1,5 @@
 /** A streams group (KIP-1071): the state in its records. Members send their topology, and the broker assigns its tasks. */
+import type { Charge } from '../../runtime/state-budget.ts';
 import { LATEST, type Offset, type SnapshotRegistry, TimelineValue } from '../../runtime/timeline.ts';
 import type { Group } from '../group.ts';
 import { NO_ASSIGNMENT } from '../modern/current-assignment.ts';
@@ -29,6 +30,7 @@ export type TaskOffsets = ReadonlyMap<string, ReadonlyMap<number, number>>;
 export interface MemberOffsets {
   readonly offsets: TaskOffsets;
   readonly endOffsets: TaskOffsets;
+  readonly charge?: Charge;
 }
 
 /** A topology as it was last compared with the topics. */
@@ -125,6 +127,7 @@ export class StreamsGroup extends ModernGroup<StreamsMember> implements Group {
   }
 
   #forget(memberId: string): void {
+    this.taskOffsets.get(memberId)?.charge?.release();
     this.taskOffsets.delete(memberId);
     if (this.isEmpty()) this.shutdownRequestedBy = null;
   }
