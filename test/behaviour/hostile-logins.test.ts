@@ -1,8 +1,10 @@
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { ErrorCode } from '../../protocol/errors.ts';
 import { saltPassword, scramMechanism } from '../../protocol/sasl/scram.ts';
 import { type Random, seededRandom } from '../../src/platform/random.ts';
 import * as api from '../support/apis.ts';
+import { StoppedClock } from '../support/clocks.ts';
+import { eventually } from '../support/eventually.ts';
 import { encodeFrame, RawClient } from '../support/raw-client.ts';
 import { startTestBroker } from '../support/test-broker.ts';
 
@@ -95,4 +97,49 @@ test('random, damaged or early login messages never authenticate a client or sto
   const right = { authBytes: Buffer.from("\0alice\0alice's") };
   expect((await known.request(api.saslAuthenticate, 2, right)).errorCode).toBe(ErrorCode.NONE);
   expect((await known.request(api.metadata, 12, { topics: [] })).brokers).toHaveLength(1);
+});
+
+test('while 64 failures of an address are delayed, a right password is not confirmed either; each failure is logged', async () => {
+  const lines: string[] = [];
+  const clock = new StoppedClock();
+  const { broker } = await startTestBroker(
+    {
+      listeners: 'PLAINTEXT://127.0.0.1:0,SASL://127.0.0.1:0',
+      'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,SASL:SASL_PLAINTEXT',
+      'sasl.enabled.mechanisms': 'PLAIN',
+      'listener.name.sasl.plain.sasl.jaas.config':
+        'org.apache.kafka.common.security.plain.PlainLoginModule required user_alice="right";',
+    },
+    undefined,
+    lines,
+    { clock },
+  );
+  const { port } = broker.boundListeners.find(({ name }) => name === 'SASL')!;
+  const begin = async (version: number, localAddress?: string): Promise<RawClient> => {
+    const client = await RawClient.connect(port, undefined, localAddress);
+    onTestFinished(() => client.close());
+    await client.request(api.saslHandshake, version, { mechanism: 'PLAIN' });
+    return client;
+  };
+  const guessers = await Promise.all(Array.from({ length: 64 }, () => begin(0)));
+  for (const client of guessers) client.sendBytes(sized(Buffer.from('\0alice\0wrong')));
+  await eventually(async () => {
+    const failed = (await broker.metrics()).find(({ name }) => name.endsWith('_failed_authentication_total'));
+    expect([...failed!.samples]).toMatchObject([{ value: 64 }]);
+  });
+  for (const { socket } of guessers) socket.resetAndDestroy();
+
+  const right = { authBytes: Buffer.from('\0alice\0right') };
+  const confirmed: string[] = [];
+  const authenticate = async (client: RawClient): Promise<void> => {
+    const { errorCode } = await client.request(api.saslAuthenticate, 2, right);
+    if (errorCode === ErrorCode.NONE) confirmed.push(client.socket.localAddress!);
+  };
+  const postponed = authenticate(await begin(1));
+  await authenticate(await begin(1, '127.0.0.2'));
+  expect(confirmed).toEqual(['127.0.0.2']);
+  await clock.advance(200);
+  await postponed;
+  expect(confirmed).toEqual(['127.0.0.2', '127.0.0.1']);
+  expect(lines.filter((line) => line.includes('SASL authentication failed'))).toHaveLength(64);
 });

@@ -6,14 +6,17 @@ import { KafkaError } from '../../../protocol/errors.ts';
 import { saslHandshakeRequest } from '../../../protocol/schema/17-sasl-handshake.ts';
 import { apiVersionsRequest } from '../../../protocol/schema/18-api-versions.ts';
 import { saslAuthenticateRequest } from '../../../protocol/schema/36-sasl-authenticate.ts';
+import { FairPool } from '../../collections/fair-pool.ts';
 import type { ListenerConfig } from '../../config/listeners/listeners.ts';
 import type { ControllerContext } from '../../handlers/context.ts';
 import { CloseConnection } from '../../handlers/handler.ts';
 import type { AnswerTurn, Connection, FrameAnswer, FrameHandler } from '../../net/connection.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { Logger } from '../../platform/logging/logger.ts';
+import { networkOf } from '../../platform/network/ip-address.ts';
 import { isPromise } from '../../platform/sync-promise.ts';
 import { ANONYMOUS } from '../../security/principal.ts';
+import { MAX_PENDING_LOGINS_PER_NETWORK } from '../../security/sasl/mechanism.ts';
 import { enabledMechanisms } from '../../security/sasl/mechanisms.ts';
 import { MetadataCredentials, type MetadataCredentialsOptions } from '../../security/sasl/scram-credentials.ts';
 import { type Authenticated, type EnabledMechanism, SaslSession } from '../../security/sasl/session.ts';
@@ -79,6 +82,8 @@ export class SaslListener {
   readonly #options: SaslListenerOptions;
   readonly #sessions = new WeakMap<Connection, SaslSession>();
   readonly #countedFailures = new WeakSet<SaslSession>();
+  /** By network. A failure counts for its whole delay, also if its client disconnects. */
+  readonly #delayedFailures = new FairPool(Number.POSITIVE_INFINITY);
 
   constructor(options: SaslListenerOptions) {
     this.#options = options;
@@ -134,6 +139,9 @@ export class SaslListener {
     connection: Connection,
     turn: AnswerTurn,
   ): ReturnType<FrameHandler> {
+    if (session.state === 'AUTHENTICATE' && this.#isThrottled(connection)) {
+      return this.#postponed(session, frame, connection, turn);
+    }
     if (session.takesRawTokens) return this.#rawToken(session, frame, connection, turn);
     switch (session.judge(incomingOf(frame))) {
       case 'serve':
@@ -148,6 +156,29 @@ export class SaslListener {
       default:
         throw new CloseConnection(session.failure ?? '');
     }
+  }
+
+  #isThrottled({ clientHost }: Connection): boolean {
+    return this.#delayedFailures.heldBy(networkOf(clientHost)) >= MAX_PENDING_LOGINS_PER_NETWORK;
+  }
+
+  /**
+   * A client that takes silence for a failure need not wait for the delay. So the check itself waits, for right and
+   * wrong credentials alike. Refusing instead would be fatal for legitimate clients at the same address.
+   */
+  async #postponed(
+    session: SaslSession,
+    frame: Buffer,
+    connection: Connection,
+    turn: AnswerTurn,
+  ): Promise<FrameAnswer> {
+    const { clock, failureDelayMs } = this.#options;
+    turn.holdNext();
+    do {
+      await new Promise<void>((resolve) => void clock.after(failureDelayMs, resolve));
+      if (connection.isClosed) return null;
+    } while (this.#isThrottled(connection));
+    return this.#authenticate(session, frame, connection, turn);
   }
 
   #rawToken(session: SaslSession, token: Buffer, connection: Connection, turn: AnswerTurn): ReturnType<FrameHandler> {
@@ -188,9 +219,13 @@ export class SaslListener {
     const { clock, failureDelayMs, logger } = this.#options;
     this.#countFailure(session);
     const reason = `SASL authentication failed: ${session.failure}`;
+    const network = networkOf(connection.clientHost);
+    this.#delayedFailures.take(network);
     return new Promise((resolve, reject) => {
       clock.after(failureDelayMs, () => {
-        if (answer === null) {
+        this.#delayedFailures.release(network);
+        // A closed connection would not log the reason.
+        if (answer === null && !connection.isClosed) {
           reject(new CloseConnection(reason));
           return;
         }

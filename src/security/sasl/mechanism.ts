@@ -3,6 +3,9 @@
  */
 import type { Principal } from '../principal.ts';
 
+/** While this many logins of a network are pending or wait out their failure delay, no further one is checked. */
+export const MAX_PENDING_LOGINS_PER_NETWORK = 64;
+
 export interface SaslIdentity {
   readonly principal: Principal;
   /** When the credential expires, in milliseconds since the epoch; null for never. */
