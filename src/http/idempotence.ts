@@ -3,6 +3,7 @@
  * Keys are kept in memory, within limits, and lost at a restart.
  */
 import { createHash } from 'node:crypto';
+import { FairEviction } from '../collections/fair-eviction.ts';
 import type { Clock } from '../platform/clock.ts';
 import { jsonText } from './json-values.ts';
 
@@ -49,6 +50,8 @@ export class Idempotence<Unfinished = never> {
   readonly #clock: Clock;
   /** The oldest first. */
   readonly #entries = new Map<string, Entry<Unfinished>>();
+  /** The keys of finished requests. A client that floods the store must not make the retries of others write twice. */
+  readonly #evictable = new FairEviction<string>();
   #bytes = 0;
 
   constructor(limits: IdempotenceLimits, clock: Clock) {
@@ -64,11 +67,13 @@ export class Idempotence<Unfinished = never> {
    * Runs `work`, or returns the earlier answer for this key. Waits if the first request is still running. If that one
    * was incomplete, `work` gets its state and continues. Other failures are not stored, so a retry runs again. Rejects
    * with `OtherRequestError`, and with INVALID_REQUEST for a request that is nested too deeply.
+   * @param client whose share of the memory the key uses
    */
   async once(
     key: string,
     request: unknown,
     work: (unfinished: Unfinished | undefined) => Promise<Outcome<Unfinished>>,
+    client = '',
   ): Promise<KeptAnswer & { readonly isRepeat: boolean }> {
     this.#forgetOld();
     const text = jsonText(request, 'the body');
@@ -91,9 +96,12 @@ export class Idempotence<Unfinished = never> {
     };
     this.#entries.set(key, entry);
     this.#grow(entry, ENTRY_BYTES + key.length);
+    this.#forgetOld();
     try {
       const { answer, unfinished } = await outcome;
       if (unfinished === undefined && answer instanceof Error) throw answer;
+      // `clear` may have removed the entry meanwhile.
+      if (this.#entries.get(key) !== entry) return { ...answerOf({ answer }), isRepeat: false };
       entry.unfinished = unfinished;
       entry.endsMs = this.#clock.monotonic() + this.#limits.keepMs;
       // The unfinished state is about as large as the request.
@@ -101,6 +109,8 @@ export class Idempotence<Unfinished = never> {
         entry,
         (answer instanceof Error ? 0 : answer.text.length) + (unfinished === undefined ? 0 : text.length),
       );
+      this.#evictable.add(client, key, entry.bytes);
+      this.#forgetOld();
     } catch (failure) {
       this.#forget(key, entry);
       throw failure;
@@ -116,23 +126,28 @@ export class Idempotence<Unfinished = never> {
   #grow(entry: Entry<Unfinished>, bytes: number): void {
     entry.bytes += bytes;
     this.#bytes += bytes;
-    this.#forgetOld();
   }
 
-  /** Removes expired entries, and the oldest ones while the limit is exceeded. Running requests stay. */
+  /** Removes expired entries, and the oldest ones of the largest client while the limit is exceeded. Running requests stay. */
   #forgetOld(): void {
     const nowMs = this.#clock.monotonic();
     for (const [key, entry] of this.#entries) {
       const isUnderWay = entry.endsMs === Number.POSITIVE_INFINITY;
       if (isUnderWay) continue;
-      if (entry.endsMs > nowMs && this.#bytes <= this.#limits.maxBytes) return;
+      if (entry.endsMs > nowMs) break;
       this.#forget(key, entry);
+    }
+    while (this.#bytes > this.#limits.maxBytes) {
+      const key = this.#evictable.victim();
+      if (key === undefined) return;
+      this.#forget(key, this.#entries.get(key)!);
     }
   }
 
   #forget(key: string, entry: Entry<Unfinished>): void {
     if (this.#entries.get(key) !== entry) return;
     this.#entries.delete(key);
+    this.#evictable.delete(key);
     this.#bytes -= entry.bytes;
   }
 }

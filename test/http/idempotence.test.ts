@@ -55,6 +55,13 @@ describe('idempotence keys', () => {
     expect((await kept.once('k0', {}, answer('again'))).isRepeat).toBe(false);
   });
 
+  test('of one client are not evicted by those of another', async () => {
+    const kept = new Idempotence({ maxBytes: 100_000, keepMs: 1000 }, new SimulatedClock());
+    await kept.once('mine', {}, answer('first'), 'User:alice');
+    for (let i = 0; i < 1000; i++) await kept.once(`k${i}`, {}, answer('x'.repeat(1000)), 'User:mallory');
+    expect((await kept.once('mine', {}, answer('second'), 'User:alice')).text).toBe('first');
+  });
+
   test('of requests under way are kept, whatever their number; those of failed ones are not', async () => {
     const kept = new Idempotence({ maxBytes: 0, keepMs: 1000 }, new SimulatedClock());
     let resolve!: (outcome: { answer: { status: number; text: string } }) => void;
