@@ -28,6 +28,7 @@ import type { Quotas } from '../security/quotas/quotas.ts';
 import type { MetadataCredentialsOptions } from '../security/sasl/scram-credentials.ts';
 import { watchAutoBalance } from './balancing/watch.ts';
 import { BrokerMetadata } from './broker-metadata.ts';
+import type { CertificateExpiry } from './certificate-expiry.ts';
 import { type ConfigFollower, ConfigFollowers } from './config/config-followers.ts';
 import type { ConfigView } from './config/config-view.ts';
 import { remoteMetadataTopic } from './config/coordinator-topics.ts';
@@ -91,6 +92,7 @@ export class Broker {
   readonly authorizer: Authorizer | null;
   readonly audit: Pick<AuditLog, 'refusedRoute'> | null;
   readonly quotas: Pick<Quotas, 'usage' | 'connectionThrottleMs'>;
+  readonly certificates: Pick<CertificateExpiry, 'track'>;
   /** The partitions on this broker. */
   readonly replicas: ReplicaManager;
   readonly scheduler: Scheduler;
@@ -109,6 +111,7 @@ export class Broker {
       | 'authorizer'
       | 'audit'
       | 'quotas'
+      | 'certificates'
       | 'replicas'
       | 'scheduler'
       | 'executor'
@@ -124,6 +127,7 @@ export class Broker {
     this.authorizer = about.authorizer;
     this.audit = about.audit;
     this.quotas = about.quotas;
+    this.certificates = about.certificates;
     this.replicas = about.replicas;
     this.scheduler = about.scheduler;
     this.executor = about.executor;
@@ -328,6 +332,7 @@ export class Broker {
           authorizer: parts.authorizer,
           audit: parts.audit,
           quotas: node.quotas,
+          certificates: node.certificates,
         },
         {
           view,

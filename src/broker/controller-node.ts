@@ -11,6 +11,7 @@ import type { Executor } from '../platform/workers/executor.ts';
 import type { Sandbox } from '../platform/workers/sandbox.ts';
 import type { Authorizer } from '../security/authorizer.ts';
 import type { MetadataCredentialsOptions } from '../security/sasl/scram-credentials.ts';
+import type { CertificateExpiry } from './certificate-expiry.ts';
 import { type ConfigFollower, ConfigFollowers } from './config/config-followers.ts';
 import { controllerDiskProblems } from './disk-problems.ts';
 import type { MetricFamily } from './metrics/metric-family.ts';
@@ -55,6 +56,10 @@ export class ControllerNode {
 
   get audit(): Pick<AuditLog, 'refusedRoute'> | null {
     return this.#node.parts.audit;
+  }
+
+  get certificates(): Pick<CertificateExpiry, 'track'> {
+    return this.#node.parts.certificates;
   }
 
   get executor(): Executor {

@@ -7,6 +7,7 @@ import { unlessAborted } from '../client/unless-aborted.ts';
 import { BufferPool } from '../collections/buffer-pool.ts';
 import { TimerHeap } from '../collections/timer-heap.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
+import { CERTIFICATE_REPORT } from '../config/certificate-report.ts';
 import { rootLogLevel } from '../config/log-level.ts';
 import { authorizerConfig } from '../config/security/authorizer-config.ts';
 import { lockDirectories } from '../log/directories/directory-lock.ts';
@@ -31,6 +32,7 @@ import { InlineSandbox, type Sandbox } from '../platform/workers/sandbox.ts';
 import { Authorizer } from '../security/authorizer.ts';
 import { Quotas } from '../security/quotas/quotas.ts';
 import type { MetadataCredentialsOptions } from '../security/sasl/scram-credentials.ts';
+import { CertificateExpiry } from './certificate-expiry.ts';
 import { ConfigView } from './config/config-view.ts';
 import type { ListenersTls } from './config/listener-tls.ts';
 import { listenersTls } from './config/listeners.ts';
@@ -79,7 +81,7 @@ export interface OpenNode {
   /** When the start began, on the node's clock. */
   readonly startedMs: number;
   readonly ports: BrokerPorts;
-  readonly parts: NodeParts & { readonly quotas: Quotas };
+  readonly parts: NodeParts & { readonly quotas: Quotas; readonly certificates: CertificateExpiry };
   readonly channel: ControllerChannel;
   readonly sockets: SocketServer;
   readonly boundListeners: readonly BoundListener[];
@@ -123,8 +125,12 @@ export async function openNode(
   const startedMs = clock.monotonic();
   const loggers = new LoggerLevels(logger, rootLogLevel(config));
   const view = new ConfigView(config, loggers, logger);
+  const certificates = new CertificateExpiry(config.nodeId, clock, loggers.named('samsa.network'));
+  running.add('checks of certificates', () => certificates.close());
+  view.report(CERTIFICATE_REPORT, () => JSON.stringify(certificates.findings()));
   const nodeConnections = new NodeConnections({
     config,
+    certificates,
     ports: { clock, random, network },
     settings: () => view.current().settings,
     logger: loggers.named('samsa.network'),
@@ -155,7 +161,7 @@ export async function openNode(
   };
   const clientDispatcher = new DeferredDispatcher();
   const controllerDispatcher = new DeferredDispatcher();
-  const tls = await listenersTls(config, loggers.named('samsa.network'));
+  const tls = await listenersTls(config, loggers.named('samsa.network'), certificates);
   const quotas = new Quotas({ ...quotaWindows(config), clock, network, logger: loggers.named('samsa.request') });
   const sockets = new SocketServer({
     buffers,
@@ -203,6 +209,7 @@ export async function openNode(
     ...beforeMetadata,
     metadata,
     quotas,
+    certificates,
     audit: new AuditLog(loggers.named('samsa.audit'), clock, acls !== null),
     authorizer: authorizer(() => metadata.committedImage()),
   };

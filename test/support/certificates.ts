@@ -17,6 +17,8 @@ export interface Authority extends Issued {
 export interface Strength {
   readonly digest?: 'md5' | 'sha1' | 'sha256';
   readonly rsaBits?: number;
+  /** Default: from yesterday until tomorrow. */
+  readonly validity?: { readonly notBefore: Date; readonly notAfter: Date };
 }
 
 const DAY_MS = 86_400_000;
@@ -32,10 +34,11 @@ export function authority(commonName = 'test authority'): Authority {
   return {
     cert: forge.pki.certificateToPem(certificate),
     key: keys.privateKey,
-    issue(wanted, names = ['localhost'], { digest = 'sha256', rsaBits } = {}) {
+    issue(wanted, names = ['localhost'], { digest = 'sha256', rsaBits, validity } = {}) {
       const own = sharedKeys('issued', rsaBits);
       const fields = Object.entries(wanted).map(([shortName, value]) => ({ shortName, value }));
       const issued = unsigned(own.publicKey, fields, subject);
+      Object.assign(issued.validity, validity);
       issued.setExtensions([{ name: 'subjectAltName', altNames: names.map((value) => ({ type: 2, value })) }]);
       issued.sign(signer, forge.md[digest].create());
       return { cert: forge.pki.certificateToPem(issued), key: own.privateKey };

@@ -17,6 +17,7 @@ import type { ListenerTls } from '../../platform/network/tls-front.ts';
 import { checkTls } from '../../platform/network/tls-front.ts';
 import { subjectName } from '../../security/distinguished-name.ts';
 import { SslPrincipalMapper } from '../../security/ssl-principal-mapper.ts';
+import type { CertificateExpiry } from '../certificate-expiry.ts';
 
 interface Listener {
   readonly name: string;
@@ -28,16 +29,22 @@ interface Listener {
 export class ListenersTls {
   readonly #listeners: readonly Listener[];
   readonly #logger: Logger;
+  readonly #expiry: CertificateExpiry;
   /** Reloads run one after another, so that the last change wins. */
   #reloading: Promise<void> = Promise.resolve();
 
-  private constructor(listeners: readonly Listener[], logger: Logger) {
+  private constructor(listeners: readonly Listener[], logger: Logger, expiry: CertificateExpiry) {
+    this.#expiry = expiry;
     this.#listeners = listeners;
     this.#logger = logger;
   }
 
   /** Rejects with `ConfigError`. */
-  static async load({ listeners, settings }: BrokerConfig, logger: Logger): Promise<ListenersTls> {
+  static async load(
+    { listeners, settings }: BrokerConfig,
+    logger: Logger,
+    expiry: CertificateExpiry,
+  ): Promise<ListenersTls> {
     const loaded: Listener[] = [];
     for (const { name, securityProtocol } of listeners) {
       if (!securityProtocol.endsWith('SSL')) continue;
@@ -45,9 +52,10 @@ export class ListenersTls {
       const ssl = sslConfig(settings, name, isSasl);
       const current = await listenerTls(name, ssl);
       warnOfOldCertificates(logger, name, current);
+      expiry.track(name, current.cert);
       loaded.push({ name, isSasl, mapper: principalMapper(ssl), current });
     }
-    return new ListenersTls(loaded, logger);
+    return new ListenersTls(loaded, logger, expiry);
   }
 
   get current(): ReadonlyMap<string, ListenerTls> {
@@ -85,6 +93,7 @@ export class ListenersTls {
           if (JSON.stringify(tls) === JSON.stringify(listener.current)) continue;
           listener.current = tls;
           warnOfOldCertificates(this.#logger, name, tls);
+          this.#expiry.track(name, tls.cert);
           onChange(name, tls);
           this.#logger.info({ listener: name }, 'reloaded the certificates of the listener');
         } catch (err) {

@@ -4,14 +4,19 @@ import { SECURITY_PROTOCOLS } from '../../config/listeners/listeners.ts';
 import type { Endpoint } from '../../metadata/image/image.ts';
 import type { BoundListener } from '../../net/connection.ts';
 import type { Logger } from '../../platform/logging/logger.ts';
+import type { CertificateExpiry } from '../certificate-expiry.ts';
 import type { SaslListener, SaslListenersOptions } from '../requests/sasl-listener.ts';
 import type { ListenersTls } from './listener-tls.ts';
 
 /** Null without TLS listeners. The TLS code is not loaded then. */
-export async function listenersTls(config: BrokerConfig, logger: Logger): Promise<ListenersTls | null> {
+export async function listenersTls(
+  config: BrokerConfig,
+  logger: Logger,
+  expiry: CertificateExpiry,
+): Promise<ListenersTls | null> {
   if (!config.listeners.some(({ securityProtocol }) => securityProtocol.endsWith('SSL'))) return null;
   const { ListenersTls } = await import('./listener-tls.ts');
-  return ListenersTls.load(config, logger);
+  return ListenersTls.load(config, logger, expiry);
 }
 
 /** Empty without SASL listeners. The SASL code is not loaded then. */

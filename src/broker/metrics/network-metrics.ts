@@ -27,7 +27,8 @@ export function networkMetrics({
   sockets,
   logins,
   loopHolds,
-}: Pick<ObservedNode, 'stats' | 'sockets' | 'logins' | 'loopHolds'>): MetricFamily[] {
+  certificates,
+}: Pick<ObservedNode, 'stats' | 'sockets' | 'logins' | 'loopHolds' | 'certificates'>): MetricFamily[] {
   const { connections } = sockets;
   return [
     counter('kafka_network_requestmetrics_requests_total', 'Requests, by API and version', requests(stats)),
@@ -66,6 +67,14 @@ export function networkMetrics({
       'samsa_network_tls_handshakes_failed_total',
       'Connections that were closed because their TLS handshake failed or took too long',
       connections.map(({ listener, failedHandshakes }) => ({ labels: { listener }, value: failedHandshakes })),
+    ),
+    gauge(
+      'samsa_certificate_expiration_timestamp_seconds',
+      'When each certificate in the keystore of a listener expires, in seconds since the epoch',
+      certificates.all.map(({ listener, subject, serialNumber, expiresMs }) => ({
+        labels: { listener, subject, serial: serialNumber },
+        value: expiresMs / 1000,
+      })),
     ),
     ...LOGIN_METRICS.map(([name, help, count]) =>
       counter(

@@ -14,6 +14,7 @@ import type { ReplicaManager } from '../../replication/replica-manager.ts';
 import type { Quotas } from '../../security/quotas/quotas.ts';
 import type { SharePartitions } from '../../share/share-partitions.ts';
 import type { Tier } from '../../tier/tier.ts';
+import type { CertificateExpiry } from '../certificate-expiry.ts';
 import type { LoginCounts } from '../requests/sasl-listener.ts';
 import type { VerificationStats } from '../transaction-checks.ts';
 import type { ClientMetrics } from './client-metrics.ts';
@@ -32,6 +33,7 @@ export interface ObservedNode {
   readonly sockets: Pick<SocketServer, 'connections' | 'queuedRequestBytes'>;
   /** For listeners with SASL. */
   readonly logins: readonly LoginCounts[];
+  readonly certificates: Pick<CertificateExpiry, 'all'>;
   readonly quotas: Pick<Quotas, 'usage'>;
   readonly metadata: MetadataNode;
 }

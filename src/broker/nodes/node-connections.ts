@@ -17,6 +17,7 @@ import type { FrameHandler } from '../../net/connection.ts';
 import type { Logger } from '../../platform/logging/logger.ts';
 import { RepeatedWarnings } from '../../platform/logging/repeated-warnings.ts';
 import type { ClientTls } from '../../platform/network/network.ts';
+import type { CertificateExpiry } from '../certificate-expiry.ts';
 import { NodeClient } from './node-client.ts';
 
 /** What connections are for. */
@@ -36,6 +37,8 @@ export interface NodeConnectionsOptions {
   /** The current settings. Only those of TLS can change while the node runs. */
   readonly settings: () => Settings;
   readonly ports: ClientPorts;
+  /** A node that is only a broker has a certificate for the controllers' listener, but no such listener. */
+  readonly certificates?: CertificateExpiry;
   readonly logger: Logger;
 }
 
@@ -122,7 +125,9 @@ export class NodeConnections {
 
   async #loadTls(listener: string): Promise<ClientTls> {
     const { nodeTls } = await import('../../config/security/client-tls.ts');
-    return nodeTls(this.#options.settings(), listener);
+    const tls = await nodeTls(this.#options.settings(), listener);
+    if (tls.cert !== undefined) this.#options.certificates?.track(listener, tls.cert);
+    return tls;
   }
 
   #loginAt(listener: string): SaslCredentials {

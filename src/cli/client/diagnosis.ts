@@ -19,6 +19,7 @@ import { BrokerConnection, type ClientPorts } from '../../client/broker-connecti
 import type { Address, ClientConfig } from '../../client/client-config.ts';
 import { Cluster } from '../../client/cluster.ts';
 import { topicConfigs } from '../../client/configs.ts';
+import { certificateFindings } from '../../client/health/certificate-health.ts';
 import { quorumOrReason } from '../../client/health/controllers.ts';
 import type { Finding } from '../../client/health/finding.ts';
 import { askForLogDirs, logDirFindings, logDirSpaces } from '../../client/health/log-dir-health.ts';
@@ -168,6 +169,7 @@ async function* examineCluster(
     const { logDirs } = await askForLogDirs(cluster, reachable, { patienceMs: PATIENCE_MS, withSizes: false });
     yield* logDirFindings(logDirSpaces(logDirs));
     yield* await tierFindings(cluster, logDirs.keys());
+    yield* await certificateFindings(cluster, [...logDirs.keys()], PATIENCE_MS);
     const hosts = new Map(brokers.map(({ nodeId, host }) => [nodeId, host]));
     if (new Set(hosts.values()).size < 2 || reachable.size < brokers.length) return;
     const quorum = await quorumOrReason(cluster, { live, registered: live }, PATIENCE_MS);

@@ -1,8 +1,7 @@
 /** What automatic balancing does at the moment (`samsa.auto.balance`). */
 import { AUTO_BALANCE, AUTO_BALANCE_REPORT, EXCLUDED_BROKERS } from '../../config/balance-keys.ts';
 import type { Cluster } from '../cluster.ts';
-import { ConfigResourceType, describeConfigs } from '../configs.ts';
-import { unlessAborted } from '../unless-aborted.ts';
+import { brokerConfigValues } from './broker-config-values.ts';
 import type { Finding } from './finding.ts';
 
 /** Empty if it is off and no broker is excluded, and if the user may not read the brokers' configs. */
@@ -11,15 +10,8 @@ export async function autoBalanceFindings(
   brokerIds: readonly number[],
   patienceMs: number,
 ): Promise<Finding[]> {
-  const late = new AbortController();
-  const timer = cluster.ports.clock.after(patienceMs, () => late.abort());
   const keys = [AUTO_BALANCE, AUTO_BALANCE_REPORT, EXCLUDED_BROKERS];
-  const ask = (id: number) => describeConfigs(cluster, { type: ConfigResourceType.BROKER, name: `${id}` }, { keys });
-  const answers = await Promise.allSettled(brokerIds.map((id) => unlessAborted(ask(id), late.signal)));
-  timer.cancel();
-  const configs = answers.flatMap((answer) => (answer.status === 'fulfilled' ? answer.value : []));
-  const valuesOf = (key: string): string[] =>
-    configs.flatMap(({ name, value }) => (name === key && value ? [value] : []));
+  const valuesOf = await brokerConfigValues(cluster, brokerIds, keys, patienceMs);
   const findings = valuesOf(AUTO_BALANCE_REPORT).flatMap((text): Finding[] => [JSON.parse(text) ?? []].flat());
   const on = valuesOf(AUTO_BALANCE).filter((value) => value === 'true').length;
   if (on > 0 && on < valuesOf(AUTO_BALANCE_REPORT).length) {

@@ -9,6 +9,7 @@ import type { LogDir } from '../log-dirs.ts';
 import { partitionName } from '../offsets.ts';
 import { tierFindings } from '../tiers.ts';
 import { autoBalanceFindings } from './auto-balance-health.ts';
+import { certificateFindings } from './certificate-health.ts';
 import { quorumOrReason } from './controllers.ts';
 import type { Finding } from './finding.ts';
 import { askForLogDirs, logDirFindings, logDirSpaces } from './log-dir-health.ts';
@@ -95,7 +96,11 @@ export async function clusterHealth(cluster: Cluster, patienceMs: number): Promi
     ...machineFindings({ brokers: hosts, voters: isKnown ? quorum.voterHosts : new Map() }, topics, minIsrs),
     ...logDirFindings(logDirSpaces(logDirs)),
     ...(await tierFindings(cluster, logDirs.keys())),
-    ...(await autoBalanceFindings(cluster, [...logDirs.keys()], patienceMs)),
+    ...(
+      await Promise.all(
+        [autoBalanceFindings, certificateFindings].map((find) => find(cluster, [...logDirs.keys()], patienceMs)),
+      )
+    ).flat(),
   ];
   return {
     clusterId: answer.clusterId,
