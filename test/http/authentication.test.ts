@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { type IncomingMessage, request } from 'node:http';
+import { get, type IncomingMessage, request } from 'node:http';
 import { connect } from 'node:net';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { WebSocket } from 'ws';
@@ -132,7 +132,7 @@ describe('a login over HTTP', () => {
     expect([open.body.security, open.body.components?.securitySchemes]).toEqual([undefined, undefined]);
   });
 
-  test('is refused with 503 beyond 64 simultaneous guesses, which do not block other users', {
+  test('is refused with 503 beyond 64 simultaneous guesses, which use no place of other requests', {
     tags: 'long',
   }, async () => {
     const clock = new StoppedClock();
@@ -140,7 +140,8 @@ describe('a login over HTTP', () => {
     const guesses = Array.from({ length: 80 }, (_, at) => ask(http, '/topics', basic('alice', `guess ${at}`)));
     const { status, headers } = await Promise.race(guesses);
     expect([status, headers.get('retry-after')]).toEqual([503, '1']);
-    expect((await ask(http, '/topics', ALICE)).status).toBe(200);
+    const elsewhere = get(`${http.url}/topics`, { localAddress: '127.0.0.2', headers: { authorization: ALICE } });
+    expect((await once(elsewhere, 'response'))[0].resume().statusCode).toBe(200);
     const statuses: number[] = [];
     for (const guess of guesses) void guess.then((answer) => statuses.push(answer.status));
     await expect.poll(() => statuses.length).toBe(16);

@@ -115,6 +115,7 @@ function withClients(broker: Broker, onClient: (client: LocalClient) => void = (
     authorizer: broker.authorizer,
     audit: broker.audit,
     quotas: broker.quotas,
+    certificates: broker.certificates,
     onConfigs: (follower: Parameters<Broker['onConfigs']>[0]) => broker.onConfigs(follower),
     metrics: () => broker.metrics(),
     problems: () => broker.problems(),

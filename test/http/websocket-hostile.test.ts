@@ -157,7 +157,8 @@ describe('frames count in http.max.in.flight.bytes', { tags: 'long' }, () => {
       const produce = client.produce.bind(client);
       client.produce = async (...given) => gate.then(() => produce(...given));
     };
-    const http = await startHttp(settings, { onClient });
+    // The share of a lone client is 80 % of this: 200,000 bytes.
+    const http = await startHttp({ ...settings, 'http.max.in.flight.bytes': '250000' }, { onClient });
     await http.call('POST', '/topics', { name: 't', partitions: 1 });
     const client = await Client.open(`${http.url}/topics/t/produce/ws`);
     const value = 'x'.repeat(60_000);

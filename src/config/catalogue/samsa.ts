@@ -24,7 +24,7 @@ export const samsaKeys = {
   'http.listeners': { type: 'LIST', default: '', importance: 'HIGH' },
   'http.max.connections': { type: 'INT', default: '4096', importance: 'MEDIUM', valid: '[1,...]' },
   'http.max.in.flight.bytes': { type: 'INT', default: '67108864', importance: 'LOW', valid: '[1024,...]' },
-  'http.max.in.flight.requests': { type: 'INT', default: '1024', importance: 'LOW', valid: '[1,...]' },
+  'http.max.in.flight.requests': { type: 'INT', default: '1280', importance: 'LOW', valid: '[1,...]' },
   'http.produce.max.records': { type: 'INT', default: '10000', importance: 'LOW', valid: '[1,...]' },
   'http.request.max.bytes': { type: 'INT', default: '4194304', importance: 'MEDIUM', valid: '[1024,...]' },
   'http.stream.buffer.bytes': { type: 'INT', default: '65536', importance: 'LOW', valid: '[1024,...]' },

@@ -9,7 +9,12 @@ export interface OpenCounts {
   connections: number;
   streams: number;
   webSockets: number;
+  /** Since the start. */
+  refusedConnections: number;
 }
+
+/** Since the start: logins with wrong credentials, and those that were refused without a check. */
+export type FailedLogins = Record<'invalid' | 'throttled', number>;
 
 /** Answers with the same labels. */
 class Answers {
@@ -23,7 +28,8 @@ class Answers {
 }
 
 export class HttpMetrics {
-  readonly open: OpenCounts = { connections: 0, streams: 0, webSockets: 0 };
+  readonly open: OpenCounts = { connections: 0, streams: 0, webSockets: 0, refusedConnections: 0 };
+  readonly failedLogins: FailedLogins = { invalid: 0, throttled: 0 };
   readonly #admission: Admission;
   #process: ProcessWatch | undefined;
   #answers: Map<string, Answers> | undefined;
@@ -54,6 +60,16 @@ export class HttpMetrics {
       gauge('samsa_http_websockets', 'WebSockets that are open', this.open.webSockets),
       gauge('samsa_http_in_flight_requests', 'Requests under way', this.#admission.requests),
       gauge('samsa_http_in_flight_bytes', 'Bytes of current bodies and answers', this.#admission.bytes),
+      counter(
+        'samsa_http_connections_refused_total',
+        'Connections refused because of a limit',
+        this.open.refusedConnections,
+      ),
+      counter(
+        'samsa_http_failed_authentication_total',
+        'Requests with invalid credentials, and those refused unchecked because their address is throttled',
+        Object.entries(this.failedLogins).map(([reason, value]) => ({ labels: { reason }, value })),
+      ),
       counter('samsa_http_requests_total', 'Requests that were answered, by route and status', counts),
       {
         name: 'samsa_http_request_duration_seconds',

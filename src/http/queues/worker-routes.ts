@@ -3,8 +3,8 @@ import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type { KafkaError } from '../../../protocol/errors.ts';
 import { requestError } from '../../client/errors.ts';
 import type { Lock } from '../../client/share/lock.ts';
-import { javaAddress, networkOf } from '../../platform/network/ip-address.ts';
-import { ANONYMOUS, principalName } from '../../security/principal.ts';
+import { javaAddress } from '../../platform/network/ip-address.ts';
+import { principalName } from '../../security/principal.ts';
 import type { HttpContext } from '../context.ts';
 import { converted, messageText } from '../message-texts.ts';
 import type { FromSchema } from '../open-api/from-schema.ts';
@@ -171,6 +171,6 @@ function callerOf(request: FastifyRequest, context: HttpContext): Caller {
   const { principal } = context.loginOf(request);
   const address = javaAddress(request.socket.remoteAddress ?? '');
   const user = principalName(principal);
-  const holder = principal.name === ANONYMOUS.name ? networkOf(address) : user;
+  const holder = context.poolClientOf(request);
   return { user, address, holder, memory: context.admitted(request), newClient: () => context.newClientOf(request) };
 }

@@ -33,8 +33,11 @@ export async function answerOnce(
   // Keys of different users must not collide. No header can contain a line break.
   const owned = `${principalName(context.loginOf(request).principal)}\n${key}`;
   // Continues when the client disconnects: some records may be written, and the client will repeat the request.
-  const answer = await context.idempotence.once(owned, request.body, (unfinished) =>
-    context.outliving(request, (client) => work(client, unfinished)),
+  const answer = await context.idempotence.once(
+    owned,
+    request.body,
+    (unfinished) => context.outliving(request, (client) => work(client, unfinished)),
+    context.poolClientOf(request),
   );
   if (answer.isRepeat) reply.header('idempotency-replayed', 'true');
   return send(reply, answer);

@@ -1,5 +1,9 @@
-/** Limits for all HTTP requests together: their number, and the bytes of their bodies and answers. */
+/** Limits for all HTTP requests together: their number, and the bytes of their bodies and answers. Each client has a share. */
 import { KafkaError } from '../../../protocol/errors.ts';
+import { FairPool } from '../../collections/fair-pool.ts';
+
+/** Bodies up to this size may use any free memory, so that large uploads do not block small requests from the same address. */
+const SMALL_BODY_BYTES = 4096;
 
 export interface AdmissionLimits {
   /** `http.max.in.flight.requests` */
@@ -22,53 +26,49 @@ export interface Admitted {
 }
 
 export class Admission {
-  readonly #limits: AdmissionLimits;
-  #requests = 0;
-  #bytes = 0;
+  readonly #requests: FairPool;
+  readonly #bytes: FairPool;
 
-  constructor(limits: AdmissionLimits) {
-    this.#limits = limits;
+  constructor({ requests, bytes }: AdmissionLimits) {
+    this.#requests = new FairPool(requests);
+    this.#bytes = new FairPool(bytes);
   }
 
   get requests(): number {
-    return this.#requests;
+    return this.#requests.used;
   }
 
   get bytes(): number {
-    return this.#bytes;
+    return this.#bytes.used;
   }
 
   /** A single request always has room, since a large one could never run otherwise. */
-  #hasRoom(bytes: number): boolean {
-    return this.#bytes === 0 || this.#bytes + bytes <= this.#limits.bytes;
+  #hasRoom(client: string, bytes: number): boolean {
+    return this.#bytes.used === 0 || bytes <= this.#bytes.available(client);
   }
 
-  /** Throws BROKER_NOT_AVAILABLE when a limit is reached, so that the client retries. */
-  admit(bytes: number): Admitted {
-    if (this.#requests >= this.#limits.requests) {
-      throw new KafkaError(
-        'BROKER_NOT_AVAILABLE',
-        `http.max.in.flight.requests of ${this.#limits.requests} is reached`,
-      );
-    }
-    if (!this.#hasRoom(bytes)) {
-      throw new KafkaError('BROKER_NOT_AVAILABLE', `http.max.in.flight.bytes of ${this.#limits.bytes} is reached`);
-    }
+  /**
+   * Throws BROKER_NOT_AVAILABLE when a limit or the client's share of it is reached, so that the client retries.
+   * @param client see `poolClient`
+   */
+  admit(client: string, bytes: number): Admitted {
+    const fitsAsSmall = bytes <= SMALL_BODY_BYTES && this.#bytes.used + bytes <= this.#bytes.capacity;
+    if (!fitsAsSmall && !this.#hasRoom(client, bytes)) throw limitReached('bytes', this.#bytes, client);
+    if (!this.#requests.tryTake(client)) throw limitReached('requests', this.#requests, client);
     let held = bytes;
     let isRequest = true;
     let isReleased = false;
     let isOver = false;
     /** The request itself, and each work that outlives it. */
     let holders = 1;
-    this.#requests++;
-    this.#bytes += bytes;
+    this.#bytes.take(client, bytes);
     const shrink = (less: number): void => {
       if (isReleased) return;
       held -= less;
-      this.#bytes -= less;
+      this.#bytes.release(client, less);
     };
     const last = (): void => {
-      if (isRequest) this.#requests--;
+      if (isRequest) this.#requests.release(client);
       isRequest = false;
       shrink(held);
     };
@@ -79,9 +79,9 @@ export class Admission {
     };
     return {
       grow: (more) => {
-        if (isReleased || !this.#hasRoom(more)) return false;
+        if (isReleased || !this.#hasRoom(client, more)) return false;
         held += more;
-        this.#bytes += more;
+        this.#bytes.take(client, more);
         return true;
       },
       shrink,
@@ -96,4 +96,12 @@ export class Admission {
       },
     };
   }
+}
+
+function limitReached(unit: keyof AdmissionLimits, pool: FairPool, client: string): KafkaError {
+  const use = `${pool.used} are in use, ${pool.heldBy(client)} of them by ${client}`;
+  return new KafkaError(
+    'BROKER_NOT_AVAILABLE',
+    `http.max.in.flight.${unit} of ${pool.capacity} is reached, or the client's share of it: ${use}`,
+  );
 }

@@ -1,20 +1,28 @@
 /**
  * Logins with a password or a bearer token, for the users of the broker's listeners. A known user costs only a digest. Unknown
  * ones are checked outside the event loop, do not use the shares of other requests, and get a delayed refusal, as on
- * the listeners.
+ * the listeners. While too many logins of a network are pending, its credentials are not checked at all (ADR 0079).
  */
 import type { FastifyReply, FastifyRequest, onRequestHookHandler } from 'fastify';
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { Broker } from '../../broker/broker.ts';
+import { FairPool } from '../../collections/fair-pool.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import { hostAndPort, isLoopback } from '../../net/address.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { Logger } from '../../platform/logging/logger.ts';
+import { RepeatedWarnings } from '../../platform/logging/repeated-warnings.ts';
 import { javaAddress, networkOf } from '../../platform/network/ip-address.ts';
 import { ANONYMOUS } from '../../security/principal.ts';
-import { type HttpLogins, type Login, SaslFailure } from '../../security/sasl/mechanism.ts';
+import {
+  type HttpLogins,
+  type Login,
+  MAX_PENDING_LOGINS_PER_NETWORK,
+  SaslFailure,
+} from '../../security/sasl/mechanism.ts';
 import { httpLogins } from '../../security/sasl/mechanisms.ts';
 import { MetadataCredentials } from '../../security/sasl/scram-credentials.ts';
+import type { FailedLogins } from '../observability/http-metrics.ts';
 import type { Https } from './https.ts';
 
 export interface AuthenticationOptions {
@@ -22,6 +30,7 @@ export interface AuthenticationOptions {
   readonly broker: Pick<Broker, 'credentials'>;
   /** Null without `https://` listeners. */
   readonly https: Pick<Https, 'principalOf'> | null;
+  readonly failures: FailedLogins;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -29,9 +38,8 @@ export interface AuthenticationOptions {
 const PROBED: ReadonlySet<string | undefined> = new Set(['/health', '/ready']);
 /** A scheme and its credentials (RFC 9110, `token68`). */
 const AUTHORIZATION = /^(\w+) +([-\w.~+/]+=*) *$/;
-/** Simultaneous logins that are being checked or refused: in all, and from one network. */
+/** Simultaneous logins that are being checked or refused. A network without any may exceed it by one. */
 const MAX_PENDING_LOGINS = 512;
-const MAX_PENDING_LOGINS_PER_NETWORK = 64;
 
 /** Whether the request is a probe. Load balancers have no password, and the answer is cheap. */
 export function isProbe({ routeOptions }: FastifyRequest): boolean {
@@ -55,15 +63,22 @@ export class Authentication {
   /** `connection.failed.authentication.delay.ms` */
   readonly #failureDelayMs: number;
   readonly #known = new WeakMap<FastifyRequest, Login>();
-  readonly #pendingLogins = new PendingLogins();
+  /** By network. A failed login stays pending for its whole delay, also if its client disconnects. */
+  readonly #pendingLogins = new FairPool(MAX_PENDING_LOGINS);
+  /** The credentials that were last accepted on a connection. */
+  readonly #accepted = new WeakMap<FastifyRequest['socket'], string>();
+  readonly #failures: FailedLogins;
+  readonly #warnings: RepeatedWarnings;
 
-  constructor({ config, broker, https, clock, logger }: AuthenticationOptions) {
+  constructor({ config, broker, https, failures, clock, logger }: AuthenticationOptions) {
     const { httpAuthentication: asked, connectionFailedAuthenticationDelayMs } = config;
     const { random } = broker.credentials;
     const credentials = new MetadataCredentials(broker.credentials);
     this.#schemes = asked === null ? null : httpLogins(asked.mechanisms, { credentials, clock, random, logger });
     this.#takesCertificates = asked === null || asked.takesCertificates;
     this.#https = https;
+    this.#failures = failures;
+    this.#warnings = new RepeatedWarnings(clock);
     this.#clock = clock;
     this.#logger = logger;
     this.#failureDelayMs = connectionFailedAuthenticationDelayMs;
@@ -106,9 +121,10 @@ export class Authentication {
         ),
       );
     }
+    if (!this.#mayCheck(given, request.socket)) return done(this.#throttled(request));
     const login = logins.known(given);
     if (login !== undefined) {
-      this.#known.set(request, login);
+      this.#accept(request, given, login);
       return done();
     }
     this.#verify(logins, given, request, reply).then(() => {
@@ -117,22 +133,53 @@ export class Authentication {
     }, done);
   };
 
+  /** Must not depend on whether the credentials are right, or a saturated limiter would test guesses without delay. */
+  #mayCheck(credentials: string, socket: FastifyRequest['socket']): boolean {
+    if (this.#pendingLogins.used === 0) return true;
+    const network = networkOf(addressOf(socket));
+    const pending = this.#pendingLogins.heldBy(network);
+    if (pending === 0) return true;
+    if (pending < MAX_PENDING_LOGINS_PER_NETWORK && this.#pendingLogins.available(network) > 0) return true;
+    if (this.#accepted.get(socket) === credentials) return true;
+    // A proxy may send the guesses of one user over the connection of another, so there is only one comparison.
+    this.#accepted.delete(socket);
+    return false;
+  }
+
+  #accept(request: FastifyRequest, credentials: string, login: Login): void {
+    this.#known.set(request, login);
+    this.#accepted.set(request.socket, credentials);
+  }
+
+  #throttled({ socket }: FastifyRequest): KafkaError {
+    const address = addressOf(socket);
+    this.#failures.throttled++;
+    this.#warnings.warn(networkOf(address), (leftOut) =>
+      this.#logger.warn(
+        { address, leftOut },
+        'a login over HTTP was refused unchecked: too many of its address are pending',
+      ),
+    );
+    return new KafkaError('BROKER_NOT_AVAILABLE', 'too many logins at the moment; try again later');
+  }
+
   /** Answers wrong credentials after a fixed time, whether the user exists or not. */
   async #verify(logins: HttpLogins, credentials: string, request: FastifyRequest, reply: FastifyReply): Promise<void> {
-    const address = javaAddress(request.socket.remoteAddress ?? '');
-    const release = this.#pendingLogins.acquire(networkOf(address));
+    const address = addressOf(request.socket);
+    this.#pendingLogins.take(networkOf(address));
     const refusedMs = this.#clock.monotonic() + this.#failureDelayMs;
     try {
-      this.#known.set(request, await logins.verify(credentials));
+      this.#accept(request, credentials, await logins.verify(credentials));
     } catch (failure) {
       if (!(failure instanceof SaslFailure)) throw failure;
+      this.#failures.invalid++;
       await new Promise<void>((resolve) => {
         this.#clock.after(refusedMs - this.#clock.monotonic(), resolve);
       });
       this.#logger.warn({ requestId: request.id, address }, `a login over HTTP failed: ${failure.message}`);
       throw this.#refusal(reply, failure.toClient ?? 'the login is refused');
     } finally {
-      release();
+      this.#pendingLogins.release(networkOf(address));
     }
   }
 
@@ -145,24 +192,6 @@ export class Authentication {
   }
 }
 
-/** Counts logins that are being checked, so that guessing does not take time or memory from other clients. */
-class PendingLogins {
-  readonly #byNetwork = new Map<string, number>();
-  #all = 0;
-
-  /** Throws BROKER_NOT_AVAILABLE if there are too many. Call the returned function after the check. */
-  acquire(network: string): () => void {
-    const count = this.#byNetwork.get(network) ?? 0;
-    if (this.#all >= MAX_PENDING_LOGINS || count >= MAX_PENDING_LOGINS_PER_NETWORK) {
-      throw new KafkaError('BROKER_NOT_AVAILABLE', 'too many logins at the moment; try again later');
-    }
-    this.#all++;
-    this.#byNetwork.set(network, count + 1);
-    return () => {
-      this.#all--;
-      const left = this.#byNetwork.get(network)! - 1;
-      if (left === 0) this.#byNetwork.delete(network);
-      else this.#byNetwork.set(network, left);
-    };
-  }
+function addressOf({ remoteAddress = '' }: FastifyRequest['socket']): string {
+  return javaAddress(remoteAddress);
 }

@@ -10,6 +10,7 @@ import type { HttpMetrics } from '../observability/http-metrics.ts';
 import { PROBLEM_TYPE, type Problem, problem, problemOf, RETRY_AFTER_S } from '../problem.ts';
 import { Schemas, WITHOUT_COMPILERS } from '../schemas.ts';
 import { type Authentication, isProbe } from './authentication.ts';
+import type { ConnectionSlots } from './connection-slots.ts';
 import type { Https } from './https.ts';
 import { watchBodies } from './late-bodies.ts';
 import { refuseNamesOfOthers } from './origins.ts';
@@ -17,6 +18,7 @@ import { refuseNamesOfOthers } from './origins.ts';
 export interface BaseAppOptions {
   readonly context: HttpContext;
   readonly authentication: Authentication;
+  readonly slots: Pick<ConnectionSlots, 'occupy' | 'isOverdue'>;
   readonly metrics: HttpMetrics;
   readonly tracing: Tracing | undefined;
   /** Set for `https://`. */
@@ -80,10 +82,12 @@ export function newApp({ context: { config, logger }, https, refuse }: BaseAppOp
 
 /** Call it before the routes are added. */
 export function addRules(app: FastifyInstance, options: BaseAppOptions): void {
-  const { context, authentication, metrics, tracing, refuse } = options;
+  const { context, authentication, slots, metrics, tracing, refuse } = options;
   const { config, logger, origins } = context;
   app.addHook('onRequest', (request, reply, done) => {
     reply.header('x-request-id', request.id);
+    // A timer could close the connection just as a probe arrives.
+    if (config.httpAuthentication !== null && slots.isOverdue(request.socket)) reply.header('connection', 'close');
     if (!context.stopping.aborted) return done();
     reply.header('connection', 'close');
     done(context.stopping.reason);
@@ -104,6 +108,7 @@ export function addRules(app: FastifyInstance, options: BaseAppOptions): void {
     // Otherwise clients without a login could use up the places of the others.
     if (isProbe(request)) return done();
     try {
+      reply.raw.once('close', slots.occupy(request.socket, context.poolClientOf(request)));
       const { release } = context.admit(request, bodyBytes(request, config.httpRequestMaxBytes));
       reply.raw.once('close', release);
       done();

@@ -1,10 +1,7 @@
-import type { FastifyInstance, FastifyRequest } from 'fastify';
+import type { FastifyRequest } from 'fastify';
 import type { Broker } from '../../broker/broker.ts';
 import type { LocalClient } from '../../client/local/local-client.ts';
-import { DESCRIPTORS_USED_UP, lastDescriptors } from '../../platform/files/descriptors.ts';
-import { javaAddress } from '../../platform/network/ip-address.ts';
 import { type Principal, principalName } from '../../security/principal.ts';
-import type { OpenCounts } from '../observability/http-metrics.ts';
 import { MAX_UNFINISHED } from './pipelined.ts';
 
 type Socket = FastifyRequest['socket'];
@@ -15,61 +12,21 @@ type Socket = FastifyRequest['socket'];
  */
 const MAX_CLIENTS = 2 * MAX_UNFINISHED;
 
-/** The open connections, and the local clients of each: one for every user. */
+/** The local clients of each connection: one for every user. */
 export class Connections {
-  readonly #broker: Partial<Pick<Broker, 'localClient' | 'quotas'>>;
-  /** Includes connections of WebSockets, which Node's server does not track. */
-  readonly #open = new Set<Socket>();
+  readonly #broker: Partial<Pick<Broker, 'localClient'>>;
   /** By principal, the least recently used first. */
   readonly #clients = new WeakMap<Socket, Map<string, LocalClient>>();
-  readonly #counts: OpenCounts;
   readonly #maxRecordBytes: number;
   readonly #outliving = new Set<LocalClient>();
 
   /** @param maxRecordBytes `http.consume.max.record.bytes`: making JSON of a record holds the event loop */
-  constructor(broker: Partial<Pick<Broker, 'localClient' | 'quotas'>>, counts: OpenCounts, maxRecordBytes: number) {
+  constructor(broker: Partial<Pick<Broker, 'localClient'>>, maxRecordBytes: number) {
     this.#maxRecordBytes = maxRecordBytes;
     this.#broker = broker;
-    this.#counts = counts;
   }
 
-  /** @param maxConnections of this server; more are closed at once */
-  watch(server: FastifyInstance['server'], maxConnections: number, onRefused: (reason: Error) => void): void {
-    const isForFiles = lastDescriptors();
-    let count = 0;
-    const refusalOf = (socket: Socket): string | null => {
-      if (count >= maxConnections) return `http.max.connections of ${maxConnections} is reached`;
-      if (isForFiles(socket)) return DESCRIPTORS_USED_UP;
-      const throttleMs = this.#broker.quotas?.connectionThrottleMs(javaAddress(socket.remoteAddress ?? '')) ?? 0;
-      return throttleMs === 0 ? null : 'the connection_creation_rate of its address is exceeded';
-    };
-    server.on('connection', (socket) => {
-      // A connection arrives twice if it asked for an unsupported upgrade (`other-upgrades.ts`).
-      if (this.#open.has(socket)) return;
-      const refusal = refusalOf(socket);
-      if (refusal !== null) {
-        onRefused(new Error(refusal));
-        socket.destroy();
-        return;
-      }
-      count++;
-      this.#open.add(socket);
-      this.#counts.connections = this.#open.size;
-      socket.once('close', () => {
-        count--;
-        this.#open.delete(socket);
-        this.#counts.connections = this.#open.size;
-      });
-    });
-  }
-
-  /** Closes connections without a request. Browsers open some in advance. */
-  destroyUnused(): void {
-    for (const socket of this.#open) if (socket.bytesRead === 0) socket.destroy();
-  }
-
-  destroyAll(): void {
-    for (const socket of this.#open) socket.destroy();
+  closeOutliving(): void {
     for (const client of this.#outliving) void client.close();
   }
 

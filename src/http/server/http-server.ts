@@ -8,13 +8,17 @@ import { setMaxListeners } from 'node:events';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { Broker } from '../../broker/broker.ts';
+import { connectionLimits, quotaWindows } from '../../broker/config/settings.ts';
 import { poolClient } from '../../collections/fair-pool.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
+import { buildBrokerConfig } from '../../config/broker-config-builder.ts';
 import type { HttpEndpoint } from '../../config/listeners/http-listeners.ts';
+import type { Settings } from '../../config/settings.ts';
 import { SystemTopics } from '../../config/system-topics.ts';
 import { type Clock, SystemClock } from '../../platform/clock.ts';
 import type { Logger } from '../../platform/logging/logger.ts';
 import { RepeatedWarnings } from '../../platform/logging/repeated-warnings.ts';
+import { javaAddress, networkOf } from '../../platform/network/ip-address.ts';
 import type { ListeningPort, Socket } from '../../platform/network/network.ts';
 import type { Tracing } from '../../platform/tracing.ts';
 import type { SchemaRegistry } from '../../schemas/registry.ts';
@@ -31,6 +35,7 @@ import type { TestControls } from '../test-controls.ts';
 import { Admission, type Admitted } from './admission.ts';
 import { httpApp } from './app.ts';
 import { Authentication } from './authentication.ts';
+import { ConnectionSlots } from './connection-slots.ts';
 import { Connections } from './connections.ts';
 import { listen } from './listen.ts';
 import { Origins } from './origins.ts';
@@ -45,6 +50,7 @@ type HttpNode = Pick<
   | 'settings'
   | 'onConfigs'
   | 'credentials'
+  | 'certificates'
   | 'scheduler'
   | 'executor'
   | 'sandbox'
@@ -83,11 +89,12 @@ interface Parts {
   readonly clock: Clock;
   readonly metrics: HttpMetrics;
   readonly connections: Connections;
+  readonly slots: ConnectionSlots;
   /** Work that continues after its connection has closed. */
   readonly unfinished: ReadonlySet<Promise<void>>;
   readonly idempotence: Idempotence<UnfinishedProduce>;
   readonly resets: readonly (() => Promise<void>)[];
-  readonly unfollow: () => void;
+  readonly unfollow: readonly (() => void)[];
   readonly history: History | undefined;
 }
 
@@ -112,7 +119,6 @@ export class HttpServer {
   /** Serves a paused connection to another port as if it had come to the first listener. */
   accept(socket: Socket): void {
     this.#parts.apps[0]!.server.emit('connection', socket);
-    socket.resume();
   }
 
   /**
@@ -131,11 +137,16 @@ export class HttpServer {
     setMaxListeners(0, stopping.signal);
     const admission = new Admission({ requests: config.httpMaxInFlightRequests, bytes: config.httpMaxInFlightBytes });
     const metrics = new HttpMetrics(admission);
-    const connections = new Connections(broker, metrics.open, config.httpConsumeMaxRecordBytes);
+    const connections = new Connections(broker, config.httpConsumeMaxRecordBytes);
     const endpoints = [...config.httpListeners, ...config.schemaRegistryListeners];
     const speaksTls = endpoints.some(({ scheme }) => scheme === 'https');
     const https = speaksTls ? await (await import('./https.ts')).Https.load({ config, broker, logger }) : null;
-    const authentication = new Authentication({ config, broker, https, clock, logger });
+    const authentication = new Authentication({ config, broker, https, failures: metrics.failedLogins, clock, logger });
+    const poolClientOf = (request: FastifyRequest): string =>
+      poolClient(
+        principalName(authentication.loginOf(request).principal),
+        networkOf(javaAddress(request.socket.remoteAddress ?? '')),
+      );
     const admitted = new WeakMap<FastifyRequest, Admitted>();
     const unfinished = new Set<Promise<void>>();
     const resets: (() => Promise<void>)[] = [];
@@ -157,8 +168,7 @@ export class HttpServer {
       stopping: stopping.signal,
       open: metrics.open,
       loginOf: (request) => authentication.loginOf(request),
-      poolClientOf: (request) =>
-        poolClient(principalName(authentication.loginOf(request).principal), request.socket.remoteAddress ?? ''),
+      poolClientOf,
       clientOf: (request) => connections.clientOf(request.socket, authentication.loginOf(request).principal),
       newClientOf: (request) => connections.open(request.socket, authentication.loginOf(request).principal),
       outliving(request, serve) {
@@ -169,7 +179,7 @@ export class HttpServer {
         return work;
       },
       admit(request, bytes) {
-        const share = admission.admit(bytes);
+        const share = admission.admit(poolClientOf(request), bytes);
         admitted.set(request, share);
         return share;
       },
@@ -189,10 +199,20 @@ export class HttpServer {
     };
     context.onReset(() => context.operations.stop('the broker was reset'));
     const warnings = new RepeatedWarnings(clock);
-    const onRefused = (reason: Error): void =>
-      warnings.warn(reason.message, (leftOut) =>
-        logger.warn({ leftOut }, `an HTTP connection is refused: ${reason.message}`),
-      );
+    const warn = (message: string, clientHost?: string): void =>
+      warnings.warn(message, (leftOut) => logger.warn({ clientHost, leftOut }, message));
+    const onRefused = (reason: Error): void => warn(`an HTTP connection is refused: ${reason.message}`);
+    const limitsOf = (settings: Settings) =>
+      connectionLimits(settings === config.settings ? config : buildBrokerConfig(settings, config.clusterId));
+    const slots = new ConnectionSlots({
+      maxConnections: config.httpMaxConnections,
+      limits: limitsOf(broker.settings),
+      windows: quotaWindows(config).windows,
+      addressThrottleMs: (ip) => broker.quotas?.connectionThrottleMs(ip) ?? 0,
+      counts: metrics.open,
+      clock,
+      warn,
+    });
     const apps: FastifyInstance[] = [];
     const otherPorts: ListeningPort[] = [];
     const listeners: HttpEndpoint[] = [];
@@ -208,7 +228,9 @@ export class HttpServer {
     const history = aboutBroker?.history;
     aboutBroker?.broker.report(HISTORY_REPORT, () => JSON.stringify(history?.columns()));
     aboutBroker?.broker.report(THROTTLED_REPORT, () => JSON.stringify(throttledClients(aboutBroker.broker.quotas)));
-    let unfollow = (): void => {};
+    const unfollow = [
+      broker.onConfigs({ check: async () => {}, altered: (settings) => slots.updateLimits(limitsOf(settings)) }),
+    ];
     try {
       for (const endpoint of endpoints) {
         const isOnlyRegistry = config.schemaRegistryListeners.includes(endpoint);
@@ -216,6 +238,7 @@ export class HttpServer {
           context,
           broker,
           authentication,
+          slots,
           metrics,
           tracing,
           tests,
@@ -224,14 +247,16 @@ export class HttpServer {
           https: endpoint.scheme === 'https' ? https : null,
         });
         apps.push(app);
-        connections.watch(app.server, config.httpMaxConnections, onRefused);
+        slots.guard(app.server, endpoint.scheme === 'https');
         const [bound, key] = isOnlyRegistry
           ? [schemaRegistryListeners, 'schema.registry.listeners']
           : [listeners, 'http.listeners'];
         bound.push(await listen(app, endpoint, otherPorts, onRefused, key));
       }
-      if (https !== null) unfollow = https.follow(apps.map(({ server }) => server));
+      if (https !== null) unfollow.push(https.follow(apps.map(({ server }) => server)));
     } catch (failure) {
+      for (const stop of unfollow) stop();
+      slots.stop();
       history?.close();
       await Promise.all([...apps, ...otherPorts].map((open) => open.close()));
       throw failure;
@@ -245,6 +270,7 @@ export class HttpServer {
       clock,
       metrics,
       connections,
+      slots,
       unfinished,
       idempotence,
       resets,
@@ -271,13 +297,19 @@ export class HttpServer {
   /** Closes all connections, as the end of the process would. Running requests get no answer. */
   async abandon(): Promise<void> {
     const closed = this.#close();
-    this.#parts.connections.destroyAll();
+    this.#destroyAll();
     await closed;
     this.#parts.metrics.close();
   }
 
+  #destroyAll(): void {
+    this.#parts.slots.destroyAll();
+    this.#parts.connections.closeOutliving();
+  }
+
   #close(): Promise<unknown> {
-    this.#parts.unfollow();
+    for (const stop of this.#parts.unfollow) stop();
+    this.#parts.slots.stop();
     this.#parts.history?.close();
     this.#parts.stopping.abort(new KafkaError('BROKER_NOT_AVAILABLE', 'the broker is stopping'));
     return Promise.all([...this.#parts.apps, ...this.#parts.otherPorts].map((open) => open.close()));
@@ -286,8 +318,8 @@ export class HttpServer {
   async #stop(): Promise<void> {
     const closed = this.#close();
     // Cut off clients that have not taken their answers.
-    const deadline = this.#parts.clock.after(STOP_GRACE_MS, () => this.#parts.connections.destroyAll());
-    const unused = this.#parts.clock.after(UNUSED_GRACE_MS, () => this.#parts.connections.destroyUnused());
+    const deadline = this.#parts.clock.after(STOP_GRACE_MS, () => this.#destroyAll());
+    const unused = this.#parts.clock.after(UNUSED_GRACE_MS, () => this.#parts.slots.destroyUnused());
     await closed;
     await Promise.all(this.#parts.unfinished);
     unused.cancel();

@@ -22,7 +22,7 @@ const NAME = 'https';
 
 export interface HttpsOptions {
   readonly config: BrokerConfig;
-  readonly broker: Pick<Broker, 'settings' | 'onConfigs'>;
+  readonly broker: Pick<Broker, 'settings' | 'onConfigs' | 'certificates'>;
   readonly logger: Logger;
 }
 
@@ -48,6 +48,7 @@ export class Https {
     const ssl = httpsConfig(options.broker.settings, options.config);
     const tls = await listenerTls(NAME, ssl);
     warnOfOldCertificates(options.logger, NAME, tls);
+    options.broker.certificates.track(NAME, tls.cert);
     return new Https(options, principalMapper(ssl), tls);
   }
 
@@ -108,6 +109,7 @@ export class Https {
       const tls = await this.#changed(settings);
       if (JSON.stringify(tls) === JSON.stringify(this.#current)) return;
       this.#current = tls;
+      this.#options.broker.certificates.track(NAME, tls.cert);
       for (const server of servers) {
         if ('setSecureContext' in server && typeof server.setSecureContext === 'function') {
           server.setSecureContext(this.serverOptions);

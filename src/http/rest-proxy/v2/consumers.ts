@@ -3,9 +3,6 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type { WantedTopics } from '../../../client/groups/subscription.ts';
 import { JavaPattern } from '../../../config/java-pattern.ts';
-import { javaAddress, networkOf } from '../../../platform/network/ip-address.ts';
-import { ANONYMOUS, principalName } from '../../../security/principal.ts';
-import type { Login } from '../../../security/sasl/mechanism.ts';
 import type { HttpContext } from '../../context.ts';
 import { converted } from '../../message-texts.ts';
 import { objectOf, offset } from '../../open-api/schemas.ts';
@@ -55,7 +52,7 @@ export function consumerRoutes(app: FastifyInstance, context: HttpContext, insta
     const client = context.newClientOf(request);
     try {
       const login = context.loginOf(request);
-      const owner = { login, holder: holderOf(request, login) };
+      const owner = { login, holder: context.poolClientOf(request) };
       const { settings } = instances.create(client, owner, { groupId: group, ...settingsIn(request.body) });
       const base = `${request.protocol}://${request.host}/consumers/${encodeURIComponent(group)}`;
       const { instanceId } = settings;
@@ -154,11 +151,6 @@ export function consumerRoutes(app: FastifyInstance, context: HttpContext, insta
         .send(await listAsJson(records, (text) => text, context.scheduler));
     },
   );
-}
-
-/** Without logins, clients are distinguished by address. */
-function holderOf({ socket }: FastifyRequest, { principal }: Login): string {
-  return principal === ANONYMOUS ? networkOf(javaAddress(socket.remoteAddress ?? '')) : principalName(principal);
 }
 
 function settingsIn(body: Body) {
