@@ -44,8 +44,10 @@ function checkNames(root: unknown): void {
   };
   for (let next = open.pop(); next !== undefined; next = open.pop()) {
     const { node, property, parent } = next;
-    if (Array.isArray(node)) for (const each of node) visit(each, property, parent);
-    else if (typeof node === 'object' && node !== null && !(node instanceof JsonText)) {
+    if (Array.isArray(node)) {
+      // The objects in a list of configs or headers have fixed properties, such as `name`.
+      for (const each of node) visit(each, typeof each === 'string' ? property : '', parent);
+    } else if (typeof node === 'object' && node !== null && !(node instanceof JsonText)) {
       for (const name of Object.keys(node)) visit(Reflect.get(node, name), name, property);
     }
   }

@@ -179,6 +179,7 @@ describe('HTTP', () => {
     ['/topics/t', 'application/vnd.kafka.json.v2+json', { records: [{ value: { [LONG]: 1 } }] }],
     ['/consumers/g', V2, { name: LONG }],
     ['/v3/clusters/ID/topics/t/records', JSON_TYPE, { value: { type: 'JSON', data: { [LONG]: 1 } } }],
+    ['/v3/clusters/ID/topics', JSON_TYPE, { topic_name: 'u', configs: [{ name: LONG, value: 'v' }] }],
     ['/v3/clusters/ID/topics/t/records:batch', JSON_TYPE, { entries: [{ id: LONG }] }],
     ['/subjects/s/versions', JSON_TYPE, { schema: '"int"', references: [{ name: LONG, subject: 's', version: 1 }] }],
     ['/subjects/s/versions', JSON_TYPE, { schema: '"int"', metadata: { properties: { [LONG]: 'v' } } }],
