@@ -9,6 +9,8 @@ import type { NameCache } from './name-cache.ts';
 const MOST_ELEMENTS = 1_000_000;
 /** Kafka's limit for one section of a message. */
 const MOST_TAGGED_FIELDS = 10_000;
+/** Long strings count as several elements, so that a request with many megabytes of them is decoded in slices. */
+const STRING_BYTES_PER_ELEMENT = 2048;
 /** Only about 500 IDs below this can collide in a map. Messages get as many above it. */
 const SMALL_IDS = 2 ** 17;
 const MAX_LARGE_IDS = 500;
@@ -163,6 +165,7 @@ export class Reader {
   utf8(size: number): string {
     if (size < 0) throw new DecodeError(`negative length ${size} before byte ${this.position}`);
     const at = this.#take(size);
+    if (size >= STRING_BYTES_PER_ELEMENT) this.#count(Math.floor(size / STRING_BYTES_PER_ELEMENT));
     return this.#names?.utf8(this.buffer, at, at + size) ?? this.buffer.toString('utf8', at, at + size);
   }
 

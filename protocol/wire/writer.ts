@@ -9,6 +9,8 @@ const COPY_BELOW_BYTES = 1024;
 const LARGEST_CHUNK_BYTES = 64 * 1024;
 /** More than any message has, and still a small integer for V8. */
 const UNLIMITED = 2 ** 30 - 1;
+/** Long strings count as several elements, so that a response with many megabytes of them is encoded in slices. */
+const STRING_BYTES_PER_ELEMENT = 512;
 
 const TWO_63 = 2 ** 63;
 
@@ -187,6 +189,7 @@ export class Writer {
   string(value: string, compact: boolean): void {
     const size = Buffer.byteLength(value);
     if (size > 0x7fff) throw new StringTooLong(`string of ${size} bytes, 32767 allowed`);
+    if (size >= STRING_BYTES_PER_ELEMENT) this.#count(Math.floor(size / STRING_BYTES_PER_ELEMENT));
     if (compact) this.uvarint(size + 1);
     else this.int16(size);
     const at = this.#room(size);
@@ -223,9 +226,13 @@ export class Writer {
     else this.int32(size);
   }
 
-  arrayLength(length: number, compact: boolean): void {
-    this.elementsLeft -= length;
+  #count(elements: number): void {
+    this.elementsLeft -= elements;
     if (this.elementsLeft < 0) throw new TooManyElements('too many array elements in one message');
+  }
+
+  arrayLength(length: number, compact: boolean): void {
+    this.#count(length);
     if (compact) this.uvarint(length + 1);
     else this.int32(length);
   }

@@ -2,13 +2,15 @@
  * No client can make the keys of a map collide (ADR 0075). The tests watch which keys reach maps and sets, so they do not
  * measure time. V8 hashes strings above 16,383 characters by their length alone.
  */
-import { describe, expect, test } from 'vitest';
+
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { encodeWhole } from '../../protocol/codec.ts';
 import { ErrorCode } from '../../protocol/errors.ts';
 import { buildBatch } from '../../protocol/records/builder.ts';
 import { consumerProtocolSubscription } from '../../protocol/schema/records/consumer-protocol-subscription.ts';
 import { apis } from '../../protocol/schema/requests.ts';
 import { type Field, type Fields, inVersions, versionRange } from '../../protocol/schema/table.ts';
+import { Served } from '../../src/broker/requests/running-request.ts';
 import { sharedHttp } from '../http/support.ts';
 import { Client } from '../http/websocket-client.ts';
 import * as api from '../support/apis.ts';
@@ -106,6 +108,16 @@ describe('the Kafka protocol', () => {
     const longClientId = await client.request(api.metadata, 12, request, LONG);
     expect(longName.topics[0]!.errorCode).toBe(ErrorCode.INVALID_REQUEST);
     expect(longClientId.topics[0]!.errorCode).toBe(ErrorCode.INVALID_REQUEST);
+  });
+
+  test('megabytes of long names are decoded and encoded in slices', async () => {
+    const { client } = await withTopic();
+    const decode = vi.spyOn(Served.prototype, 'decodeInSlices');
+    const encode = vi.spyOn(Served.prototype, 'encodeInSlices');
+    onTestFinished(() => void vi.restoreAllMocks());
+    const topics = Array.from({ length: 400 }, (_, i) => ({ name: LONG + i }));
+    expect((await client.request(api.metadata, 12, { topics })).topics).toHaveLength(400);
+    expect([decode.mock.calls.length, encode.mock.calls.length]).toEqual([1, 1]);
   });
 
   test('names that are joined into a key stay distinct, and do not make a long key', async () => {
