@@ -3,4 +3,6 @@ import { serveTasks } from './platform/workers/sandbox-host.ts';
 
 serveTasks({
   schemas: () => import('./schemas/tasks.ts'),
+  patterns: () => import('./config/pattern-tasks.ts'),
+  search: () => import('./http/search/search-task.ts'),
 });

@@ -132,7 +132,8 @@ function pack() {
       ),
   );
   assert.deepEqual(stray, []);
-  for (const path of ['dist/samsa-worker.js', 'dist/console/index.html']) assert.ok(paths.includes(path));
+  for (const path of ['dist/samsa-worker.js', 'dist/samsa-sandbox.js', 'dist/console/index.html'])
+    assert.ok(paths.includes(path));
   assert.ok(packed.size < MAX_TARBALL_BYTES, `the tarball has ${packed.size} bytes`);
   assert.ok(paths.length <= MAX_FILES, `the tarball has ${paths.length} files`);
   rmSync(clone, { recursive: true });

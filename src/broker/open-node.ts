@@ -188,7 +188,7 @@ export async function openNode(
   }
   const boundListeners = await sockets.start();
   running.add('sockets', () => sockets.stop(0));
-  const beforeMetadata = { config, clock, scheduler, network, buffers, view, loggers };
+  const beforeMetadata = { config, clock, scheduler, sandbox, network, buffers, view, loggers };
   const metadata = await openMetadata(ports, usableDirs, boundListeners, {
     signal,
     answer: async (self, clusterId) => {

@@ -3,7 +3,7 @@ import { KafkaError } from '../../protocol/errors.ts';
 import { clientMetricsKeys } from './catalogue/client-metrics.ts';
 import type { ConfigKey } from './catalogue/key.ts';
 import { InvalidValueError } from './config-error.ts';
-import { JavaPattern } from './java-pattern.ts';
+import { PatternError, type PatternMatcher } from './pattern-matcher.ts';
 import { parseValue, splitList } from './value.ts';
 
 const catalogue: ReadonlyMap<string, ConfigKey> = new Map(Object.entries(clientMetricsKeys));
@@ -26,15 +26,15 @@ export interface ClientMetricsSubscription {
   readonly intervalMs: number;
   /** Prefixes of metric names. `*` becomes '', which matches all names. */
   readonly metrics: readonly string[];
-  /** All patterns must match, each against the whole value. */
-  readonly match: ReadonlyMap<ClientSelector, JavaPattern>;
+  /** Java patterns, each of which must match the whole value. */
+  readonly match: ReadonlyMap<ClientSelector, string>;
 }
 
 export function clientMetricsCatalogue(): ReadonlyMap<string, ConfigKey> {
   return catalogue;
 }
 
-/** Fills in defaults. Throws `KafkaError` for patterns that cannot be run. */
+/** Fills in defaults. Throws `KafkaError` for a malformed `match`. Its patterns are not compiled. */
 export function clientMetricsSubscription(configs: ReadonlyMap<string, string>): ClientMetricsSubscription {
   const text = (name: keyof typeof clientMetricsKeys): string => configs.get(name) ?? clientMetricsKeys[name].default;
   const metrics = splitList(text('metrics'));
@@ -45,7 +45,7 @@ export function clientMetricsSubscription(configs: ReadonlyMap<string, string>):
   };
 }
 
-/** Throws `KafkaError` INVALID_REQUEST or INVALID_CONFIG with Kafka's message. */
+/** Throws `KafkaError` INVALID_REQUEST or INVALID_CONFIG with Kafka's message. See also `validateMatchPatterns`. */
 export function validateClientMetricsConfigs(configs: ReadonlyMap<string, string>): void {
   for (const [name, text] of configs) {
     const key = catalogue.get(name);
@@ -66,23 +66,31 @@ export function validateClientMetricsConfigs(configs: ReadonlyMap<string, string
   }
 }
 
-function matchingPatterns(patterns: readonly string[]): ReadonlyMap<ClientSelector, JavaPattern> {
+/** Compiles the patterns of a `match` config, which the controller cannot wait for. Rejects with `KafkaError`. */
+export async function validateMatchPatterns(value: string, match: PatternMatcher): Promise<void> {
+  for (const text of splitList(value)) {
+    try {
+      await match(matchingPattern(text)[1], []);
+    } catch (cause) {
+      if (!(cause instanceof PatternError)) throw cause;
+      if (cause.code === 'BUSY') throw new KafkaError('REQUEST_TIMED_OUT', cause.message, { cause });
+      throw illegalPattern(text, cause);
+    }
+  }
+}
+
+function matchingPatterns(patterns: readonly string[]): ReadonlyMap<ClientSelector, string> {
   return new Map(patterns.map(matchingPattern));
 }
 
 /** Java's `split` drops empty parts at the end. */
 const NAME_AND_PATTERN = /^([^=]*)=([^=]+)=*$/;
 
-function matchingPattern(text: string): [ClientSelector, JavaPattern] {
+function matchingPattern(text: string): [ClientSelector, string] {
   const [, name, pattern] = NAME_AND_PATTERN.exec(text) ?? [];
   const selector = CLIENT_SELECTORS.find((known) => known === name?.trim());
-  try {
-    // Clients choose the text that is matched, so the time must be linear.
-    if (selector !== undefined) return [selector, new JavaPattern(pattern!.trim(), { isLinear: true })];
-  } catch (cause) {
-    throw illegalPattern(text, cause);
-  }
-  throw illegalPattern(text);
+  if (selector === undefined) throw illegalPattern(text);
+  return [selector, pattern!.trim()];
 }
 
 function illegalPattern(text: string, cause?: unknown): KafkaError {

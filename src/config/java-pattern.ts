@@ -6,7 +6,7 @@
  * Two differences remain: `(?i)` ignores the case of all letters, not only of ASCII; and `\1` matches the empty text if
  * its group did not take part, where Java finds no match.
  */
-import { compileRe2, MAX_LENGTH } from './re2.ts';
+import { compileRe2 } from './re2.ts';
 
 /** A match: its position, and its groups beginning with the whole match. Groups that took no part are undefined. */
 interface Found {
@@ -30,9 +30,6 @@ export class JavaPattern {
    * back-references, whose time has no bound.
    */
   constructor(pattern: string, { isLinear = false } = {}) {
-    if (pattern.length > MAX_LENGTH) {
-      throw new SyntaxError(`a pattern of more than ${MAX_LENGTH} characters is not supported`);
-    }
     this.#engine = compile(pattern, isLinear);
   }
 

@@ -10,6 +10,7 @@ import { mayDoToTopic } from './access/access.ts';
 import { checkConsumerProtocol } from './access/group-protocol.ts';
 import { handler } from './handler.ts';
 import { poolClientOf } from './request-context.ts';
+import { matcherFor } from './shared/client-patterns.ts';
 
 const FIRST_VERSION_WITH_OWN_MEMBER_ID = 1;
 
@@ -31,6 +32,7 @@ export const consumerGroupHeartbeat = handler({
         clientHost: context.clientHost,
         createsMemberId: context.apiVersion >= FIRST_VERSION_WITH_OWN_MEMBER_ID,
         mayDescribe,
+        match: matcherFor(broker, context, 're2'),
       },
       poolClientOf(context),
     );

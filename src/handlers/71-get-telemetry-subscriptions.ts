@@ -20,8 +20,8 @@ export const getTelemetrySubscriptions = handler({
    */
   isAdvertised: ({ clientMetrics }) => clientMetrics.isConfigured,
 
-  handle({ clientInstanceId: asked }, context, broker) {
-    const subscription = broker.clientMetrics.subscribe(asked, clientDescription(context));
+  async handle({ clientInstanceId: asked }, context, broker) {
+    const subscription = await broker.clientMetrics.subscribe(asked, clientDescription(context, broker));
     return {
       errorCode: ErrorCode.NONE,
       clientInstanceId: subscription.clientInstanceId,

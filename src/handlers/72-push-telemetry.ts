@@ -10,8 +10,8 @@ export const pushTelemetry = handler({
   access: 'everybody',
   isAdvertised: ({ clientMetrics }) => clientMetrics.isConfigured,
 
-  handle(request, context, broker) {
-    broker.clientMetrics.push(request, clientDescription(context));
+  async handle(request, context, broker) {
+    await broker.clientMetrics.push(request, clientDescription(context, broker));
     return { errorCode: ErrorCode.NONE };
   },
 

@@ -18,6 +18,7 @@ import type { Logger } from '../platform/logging/logger.ts';
 import type { LoggerLevels } from '../platform/logging/logger-levels.ts';
 import type { RepeatedWarnings } from '../platform/logging/repeated-warnings.ts';
 import type { Scheduler } from '../platform/scheduler.ts';
+import type { Sandbox } from '../platform/workers/sandbox.ts';
 import type { KRaftNode } from '../raft/kraft-node.ts';
 import type { FetchMemory } from '../replication/fetch-memory.ts';
 import type { FetchSessionCache } from '../replication/fetch-session.ts';
@@ -145,6 +146,8 @@ export interface ControllerContext {
   readonly clock: Clock;
   /** For work that may take longer than half a millisecond. */
   readonly scheduler: Scheduler;
+  /** For clients' regular expressions. */
+  readonly sandbox: Sandbox;
   readonly logger: Logger;
   readonly warnings: RepeatedWarnings;
   /** The node's loggers by name. */
@@ -206,8 +209,8 @@ export interface BrokerContext extends ControllerContext {
   readonly clientMetrics: {
     readonly isConfigured: boolean;
     readonly maxBytes: number;
-    subscribe(clientInstanceId: string, client: ClientDescription): InstanceSubscription;
-    push(push: Push, client: ClientDescription): void;
+    subscribe(clientInstanceId: string, client: ClientDescription): Promise<InstanceSubscription>;
+    push(push: Push, client: ClientDescription): Promise<void>;
   };
   readonly producerIds: { next(): Promise<number> };
   /**

@@ -13,6 +13,7 @@ import { SimulatedClock } from '../../src/platform/clock.ts';
 import { silentLogger } from '../../src/platform/logging/logger.ts';
 import { seededRandom } from '../../src/platform/random.ts';
 import * as api from '../support/apis.ts';
+import { matchJava } from '../support/patterns.ts';
 import { startTestBroker } from '../support/test-broker.ts';
 
 const ZERO = 'AAAAAAAAAAAAAAAAAAAAAA';
@@ -23,6 +24,7 @@ const client = {
   client_software_version: '4.3.1',
   client_source_address: '127.0.0.1',
   client_source_port: '40000',
+  match: matchJava,
   onDisconnect: (_callback: () => void) => () => {},
 };
 
@@ -57,9 +59,9 @@ function fixture(subscriptions: Subscriptions) {
   };
 }
 
-function refused(work: () => unknown): unknown {
+async function refused(work: () => Promise<unknown>): Promise<unknown> {
   try {
-    work();
+    await work();
   } catch (failure) {
     return failure instanceof Error && 'error' in failure ? failure.error : failure;
   }
@@ -67,34 +69,34 @@ function refused(work: () => unknown): unknown {
 }
 
 describe('a client that may push metrics', () => {
-  it('gets the metrics of all matching subscriptions, and the shortest of their intervals', () => {
+  it('gets the metrics of all matching subscriptions, and the shortest of their intervals', async () => {
     const { metrics } = fixture({
       all: { metrics: 'org.apache.kafka.', 'interval.ms': '60000' },
       shops: { metrics: 'shop.,org.apache.kafka.', 'interval.ms': '1000', match: 'client_id=shop-.*' },
       others: { metrics: 'other.', 'interval.ms': '100', match: 'client_id=shop,client_software_name=.*' },
     });
-    const subscribed = metrics.subscribe(ZERO, client);
+    const subscribed = await metrics.subscribe(ZERO, client);
     expect(subscribed).toMatchObject({ metrics: ['org.apache.kafka.', 'shop.'], pushIntervalMs: 1000 });
     expect(subscribed.clientInstanceId).not.toBe(ZERO);
-    const unmatched = metrics.subscribe(ZERO, { ...client, client_id: 'x' });
+    const unmatched = await metrics.subscribe(ZERO, { ...client, client_id: 'x' });
     expect(unmatched).toMatchObject({ metrics: ['org.apache.kafka.'], pushIntervalMs: 60_000 });
   });
 
-  it('gets * for all metrics, and an interval of five minutes without a subscription', () => {
+  it('gets * for all metrics, and an interval of five minutes without a subscription', async () => {
     const { metrics } = fixture({ all: { metrics: '*,a.' } });
-    expect(metrics.subscribe(ZERO, client)).toMatchObject({ metrics: ['*'], pushIntervalMs: 300_000 });
-    const none = fixture({}).metrics.subscribe(ZERO, client);
+    expect(await metrics.subscribe(ZERO, client)).toMatchObject({ metrics: ['*'], pushIntervalMs: 300_000 });
+    const none = await fixture({}).metrics.subscribe(ZERO, client);
     expect(none).toMatchObject({ metrics: [], pushIntervalMs: 300_000 });
   });
 
-  it('gets the other subscriptions if the pattern of one only works in Java', () => {
+  it('gets the other subscriptions if the pattern of one only works in Java', async () => {
     const { metrics } = fixture({ java: { metrics: 'a.', match: 'client_id=shop-1++' }, all: { metrics: 'b.' } });
-    expect(metrics.subscribe(ZERO, client).metrics).toEqual(['b.']);
+    expect((await metrics.subscribe(ZERO, client)).metrics).toEqual(['b.']);
   });
 
-  it('must respect the interval, except for its first push and its terminating push', () => {
+  it('must respect the interval, except for its first push and its terminating push', async () => {
     const { metrics, clock } = fixture({ all: { metrics: '*', 'interval.ms': '1000' } });
-    const { clientInstanceId, subscriptionId } = metrics.subscribe(ZERO, client);
+    const { clientInstanceId, subscriptionId } = await metrics.subscribe(ZERO, client);
     const push = (terminating = false) =>
       refused(() =>
         metrics.push(
@@ -102,54 +104,54 @@ describe('a client that may push metrics', () => {
           client,
         ),
       );
-    expect(refused(() => metrics.subscribe(clientInstanceId, client))).toBe('THROTTLING_QUOTA_EXCEEDED');
-    expect([push(), push()]).toEqual([null, 'THROTTLING_QUOTA_EXCEEDED']);
+    expect(await refused(() => metrics.subscribe(clientInstanceId, client))).toBe('THROTTLING_QUOTA_EXCEEDED');
+    expect([await push(), await push()]).toEqual([null, 'THROTTLING_QUOTA_EXCEEDED']);
     clock.advance(1000);
-    expect([push(), push(true), push(true)]).toEqual([null, null, 'INVALID_REQUEST']);
+    expect([await push(), await push(true), await push(true)]).toEqual([null, null, 'INVALID_REQUEST']);
   });
 
-  it('is refused a subscription that is not its own any more, unknown codecs, and too much', () => {
+  it('is refused a subscription that is not its own any more, unknown codecs, and too much', async () => {
     const { metrics, clock, alter } = fixture({ all: { metrics: '*', 'interval.ms': '1000' } });
-    const { clientInstanceId, subscriptionId } = metrics.subscribe(ZERO, client);
+    const { clientInstanceId, subscriptionId } = await metrics.subscribe(ZERO, client);
     const push = (change: object) => {
       clock.advance(1000);
       const whole = { clientInstanceId, subscriptionId, terminating: false, compressionType: 0 };
       return refused(() => metrics.push({ ...whole, metrics: Buffer.from('m'), ...change }, client));
     };
-    expect(push({ compressionType: 9 })).toBe('UNSUPPORTED_COMPRESSION_TYPE');
-    expect(push({ metrics: Buffer.alloc(1001) })).toBe('TELEMETRY_TOO_LARGE');
-    expect(push({ compressionType: GZIP, metrics: Buffer.from('no gzip') })).toBe('INVALID_RECORD');
+    expect(await push({ compressionType: 9 })).toBe('UNSUPPORTED_COMPRESSION_TYPE');
+    expect(await push({ metrics: Buffer.alloc(1001) })).toBe('TELEMETRY_TOO_LARGE');
+    expect(await push({ compressionType: GZIP, metrics: Buffer.from('no gzip') })).toBe('INVALID_RECORD');
     // A push may not become much more than it was.
-    expect(push({ compressionType: GZIP, metrics: gzipSync(Buffer.alloc(20_000)) })).toBe('INVALID_RECORD');
-    expect(push({ clientInstanceId: ZERO })).toBe('INVALID_REQUEST');
+    expect(await push({ compressionType: GZIP, metrics: gzipSync(Buffer.alloc(20_000)) })).toBe('INVALID_RECORD');
+    expect(await push({ clientInstanceId: ZERO })).toBe('INVALID_REQUEST');
     alter({ all: { metrics: 'a.', 'interval.ms': '1000' } });
-    expect(push({})).toBe('UNKNOWN_SUBSCRIPTION_ID');
-    const again = metrics.subscribe(clientInstanceId, client);
+    expect(await push({})).toBe('UNKNOWN_SUBSCRIPTION_ID');
+    const again = await metrics.subscribe(clientInstanceId, client);
     expect(again.metrics).toEqual(['a.']);
-    expect(push({ subscriptionId: again.subscriptionId })).toBeNull();
+    expect(await push({ subscriptionId: again.subscriptionId })).toBeNull();
   });
 
-  it('has its last push kept as it was before it was compressed', () => {
+  it('has its last push kept as it was before it was compressed', async () => {
     const { metrics } = fixture({ all: { metrics: '*' } });
-    const { clientInstanceId, subscriptionId } = metrics.subscribe(ZERO, client);
+    const { clientInstanceId, subscriptionId } = await metrics.subscribe(ZERO, client);
     const body = Buffer.from('otlp');
     const push = { clientInstanceId, subscriptionId, terminating: false, compressionType: GZIP };
-    metrics.push({ ...push, metrics: gzipSync(body) }, client);
+    await metrics.push({ ...push, metrics: gzipSync(body) }, client);
     expect([...metrics.latest()]).toEqual([[clientInstanceId, body]]);
   });
 
-  it('is stored without the rest of its request', () => {
+  it('is stored without the rest of its request', async () => {
     const { metrics } = fixture({ all: { metrics: '*' } });
-    const { clientInstanceId, subscriptionId } = metrics.subscribe(ZERO, client);
+    const { clientInstanceId, subscriptionId } = await metrics.subscribe(ZERO, client);
     const request = Buffer.alloc(1024 * 1024, 'm');
     const push = { clientInstanceId, subscriptionId, terminating: false, compressionType: 0 };
-    metrics.push({ ...push, metrics: request.subarray(500, 510) }, client);
+    await metrics.push({ ...push, metrics: request.subarray(500, 510) }, client);
     const [[, kept]] = [...metrics.latest()] as [[string, Buffer]];
     expect(kept.toString()).toBe('mmmmmmmmmm');
     expect(kept.buffer.byteLength).toBeLessThan(request.length);
   });
 
-  it('is forgotten when its connection ends, and when it has been silent', () => {
+  it('is forgotten when its connection ends, and when it has been silent', async () => {
     const { metrics, clock } = fixture({ all: { metrics: '*', 'interval.ms': '1000' } });
     const gone: (() => void)[] = [];
     const connected = {
@@ -159,23 +161,23 @@ describe('a client that may push metrics', () => {
         return () => {};
       },
     };
-    const pushed = (by: typeof client) => {
-      const { clientInstanceId, subscriptionId } = metrics.subscribe(ZERO, by);
+    const pushed = async (by: typeof client) => {
+      const { clientInstanceId, subscriptionId } = await metrics.subscribe(ZERO, by);
       const push = { clientInstanceId, subscriptionId, terminating: false, compressionType: 0 };
-      metrics.push({ ...push, metrics: Buffer.from(clientInstanceId) }, by);
+      await metrics.push({ ...push, metrics: Buffer.from(clientInstanceId) }, by);
       return clientInstanceId;
     };
     const kept = () => Array.from(metrics.latest(), ([id]) => id);
-    const first = pushed(connected);
-    const second = pushed(connected);
+    const first = await pushed(connected);
+    const second = await pushed(connected);
     expect(kept()).toEqual([first, second]);
     gone[0]!();
     expect(kept()).toEqual([second]);
     clock.advance(59_999);
-    const third = pushed(connected);
+    const third = await pushed(connected);
     expect(kept()).toEqual([second, third]);
     clock.advance(1);
-    const fourth = pushed(connected);
+    const fourth = await pushed(connected);
     expect(kept()).toEqual([third, fourth]);
   });
 });

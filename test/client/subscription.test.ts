@@ -10,7 +10,7 @@ async function subscriptionToAll() {
   const cluster = client.cluster.apart();
   onTestFinished(() => cluster.close());
   const looks = vi.spyOn(cluster, 'metadata');
-  return { subscription: new Subscription(cluster, { matches: () => true }), looks };
+  return { subscription: new Subscription(cluster, { matching: async (names) => names }), looks };
 }
 
 test('concurrent calls share one search for topics', async () => {

@@ -36,16 +36,10 @@ test.each(['a(?i)+', 'a(?-i)+', 'a(?-i){2}', '(a)[\\1]'])(
   },
 );
 
-test.each([
-  ['a{1000}b{1000}', 'a{1000}b{1000}c'],
-  // A group is one more.
-  ['(?:.\\.[^\\]]x){400}', '(?:.\\.[^\\]]x){401}'],
-  ['(?:(?:[)]\\)a{2}){9}){43}', '(?:(?:[)]\\)a{2}){9}){44}'],
-  ['(?:a{1000}){0,}b{999}', '(?:a{1000}){0,}b{1000}'],
-  ['a'.repeat(2000), 'a'.repeat(2001)],
-])('%s is as long as a pattern may be', (longest, longer) => {
-  expect(() => new JavaPattern(longest)).not.toThrow();
-  expect(() => new JavaPattern(longer)).toThrow('more than 2000 characters');
+test('a pattern may compile to 100,000 instructions', () => {
+  expect(new JavaPattern('a{1000}'.repeat(99)).groupCount).toBe(0);
+  expect(() => new JavaPattern('a{1000}'.repeat(101))).toThrow('too large');
+  expect(() => new JavaPattern(`(?:${'a'.repeat(100)}\\Q(\\E){1000}`)).toThrow('too large');
 });
 
 test('a class that is not closed is refused at once, however many escapes are in it', () => {

@@ -19,7 +19,7 @@ describe('REST Proxy: hostile requests', () => {
     ['POST', '/consumers/g', V2, '{"name":{"toString":1}}', 422],
     ['POST', '/consumers/g/instances/i/assignments', V2, '{"partitions":[{"topic":"t","partition":1e15}]}', 422],
     ['POST', '/consumers/g/instances/i/subscription', V2, '{"topic_pattern":"("}', 422],
-    ['POST', '/consumers/g/instances/i/subscription', V2, `{"topic_pattern":"(?:${'a'.repeat(1390)}){1000}"}`, 422],
+    ['POST', '/consumers/g/instances/i/subscription', V2, `{"topic_pattern":"(?:${'a'.repeat(139)}){1000}"}`, 422],
     ['POST', '/consumers/g/instances/i/subscription', V2, '{"topic_pattern":"(?!b)(a+)+"}', 422],
     [
       'POST',

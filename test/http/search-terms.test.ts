@@ -1,8 +1,7 @@
 /** The language of searches, as docs/http.md describes it. */
-import { describe, expect, test } from 'vitest';
-import { Filter } from '../../src/http/search/filter.ts';
-import { Pattern } from '../../src/http/search/pattern.ts';
-import { runToEnd } from '../../src/platform/workers/executor.ts';
+import { expect, test } from 'vitest';
+import { batchFilterOf, filterOf } from '../../src/http/search/filter.ts';
+import { contentOf } from '../../src/http/search/searched-message.ts';
 
 const MESSAGES: Readonly<Record<string, readonly [key: string | null, value: string | null, source?: string]>> = {
   paid: ['customer-7', '{"status":"paid","amount":4.50,"customer":{"city":"Kraków"},"id":"ord_1234"}', 'web'],
@@ -14,12 +13,12 @@ const MESSAGES: Readonly<Record<string, readonly [key: string | null, value: str
 };
 
 function found(search: string): string[] {
-  const filter = new Filter(search);
+  const [matches, mayBeIn] = [filterOf(search), batchFilterOf(search)];
   const bytes = (text: string | null) => (text === null ? null : Buffer.from(text));
   return Object.entries(MESSAGES).flatMap(([name, [key, value, source]]) => {
     const headers = source === undefined ? [] : [{ key: 'source', value: bytes(source) }];
-    if (!runToEnd(filter.matches({ key: bytes(key), value: bytes(value), headers }))) return [];
-    expect(filter.mayBeIn(Buffer.from(`${key}${value}source${source}`)), `the batch of ${name}`).toBe(true);
+    if (!matches(contentOf({ key: bytes(key), value: bytes(value), headers }))) return [];
+    expect(mayBeIn(Buffer.from(`${key}${value}source${source}`)), `the batch of ${name}`).toBe(true);
     return [name];
   });
 }
@@ -67,45 +66,15 @@ test.each<[string, string]>([
 ])('%s finds: %s', (search, names) => expect(found(search).join(' ')).toBe(names));
 
 test('a search that cannot be used is refused with the reason', () => {
-  expect(() => new Filter(String.raw`/(a)\1/`)).toThrow(/cannot be used as a regular expression.*put it in quotes/);
-  expect(() => new Filter('/(.?){400}/')).toThrow('too large');
-  expect(() => new Filter('a '.repeat(21))).toThrow('20 terms');
-  expect(() => new Filter('/a/ '.repeat(5))).toThrow('4 regular expressions');
-});
-
-test('a search pauses within a long list', () => {
-  const value = Buffer.from(JSON.stringify({ a: Array(10_000).fill(1) }));
-  for (const search of ['a:2', 'a.b:2', 'a:/2/']) {
-    expect([...new Filter(search).matches({ key: null, value, headers: [] })].length, search).toBeGreaterThan(100);
-  }
+  expect(() => filterOf(String.raw`/(a)\1/`)).toThrow(/cannot be used as a regular expression.*put it in quotes/);
+  expect(() => filterOf('a '.repeat(21))).toThrow('20 terms');
+  expect(() => filterOf('/a/ '.repeat(5))).toThrow('4 regular expressions');
 });
 
 test('JSON that is nested deeper than the stack is searched', () => {
-  const value = Buffer.from(`{"a":${'['.repeat(50_000)}7${']'.repeat(50_000)}}`);
-  expect(runToEnd(new Filter('a:7').matches({ key: null, value, headers: [] }))).toBe(true);
+  expect(filterOf('a:7')([null, `{"a":${'['.repeat(50_000)}7${']'.repeat(50_000)}}`])).toBe(true);
 });
 
-describe('a regular expression in a long text', () => {
-  const isIn = (source: string, text: string): boolean => runToEnd(new Pattern(source, false).isIn(text));
-
-  test('pauses the more often, the larger it is', () => {
-    const pauses = (source: string): number => [...new Pattern(source, false).isIn('a'.repeat(100_000))].length;
-    expect(pauses('b')).toBeLessThan(5);
-    expect(pauses('b{300}')).toBeGreaterThan(200);
-  });
-
-  test('is found wherever the text is cut', () => {
-    const pattern = new Pattern('b{345}', false);
-    for (let at = 0; at < 1500; at += 7) {
-      expect(runToEnd(pattern.isIn(`${'a'.repeat(at)}${'b'.repeat(345)}${'a'.repeat(1500 - at)}`)), `at ${at}`).toBe(
-        true,
-      );
-    }
-  });
-
-  test('finds no beginning, end or word where the text is cut', () => {
-    const text = `x${'a'.repeat(2000)}y`;
-    expect(['^a', 'a$', String.raw`\ba`, String.raw`a\b`].filter((each) => isIn(`z{300}|${each}`, text))).toEqual([]);
-    expect(['^x', 'y$'].filter((each) => isIn(`z{300}|${each}`, text))).toEqual(['^x', 'y$']);
-  });
+test('a regular expression finds a match of any length', () => {
+  expect(filterOf('/^xa+y$/')([null, `x${'a'.repeat(100_000)}y`])).toBe(true);
 });

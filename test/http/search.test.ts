@@ -1,9 +1,10 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import type { ConsumedMessage } from '../../src/client/messages.ts';
 import { search } from '../../src/http/search/search.ts';
 import type { MessageReader } from '../../src/http/topic-reader.ts';
 import { SimulatedClock } from '../../src/platform/clock.ts';
 import { Scheduler } from '../../src/platform/scheduler.ts';
+import { InlineSandbox, SandboxError } from '../../src/platform/workers/sandbox.ts';
 
 /** Endless messages, all in the same memory. Each read takes `readMs`. */
 class EndlessReader implements MessageReader {
@@ -36,9 +37,22 @@ class EndlessReader implements MessageReader {
   }
 }
 
-function find(reader: EndlessReader, text: string, maxWaitMs = 0) {
+/** Runs tasks inline, with `maxMs` as their time for messages. Each takes `taskMs` on the reader's clock. */
+function find(
+  reader: EndlessReader,
+  text: string,
+  maxWaitMs = 0,
+  { maxMs = Number.POSITIVE_INFINITY, taskMs = 0 } = {},
+) {
+  const { clock } = reader;
+  const sandbox = new InlineSandbox();
+  const run = sandbox.run.bind(sandbox);
+  sandbox.run = async (task, input, options) => {
+    await clock.advance(taskMs);
+    return run(task, { ...input, maxMs }, options);
+  };
   const limits = { maxMessages: 15, maxBytes: 1_000_000, maxWaitMs, turn: 0 };
-  return search(reader, text, limits, { clock: reader.clock, slices: new Scheduler(reader.clock).slices().begin() });
+  return search(reader, text, limits, { clock, slices: new Scheduler(clock).slices().begin(), sandbox, owner: 'a' });
 }
 
 test('a search ends after half a second, or the time that the client wants to wait', async () => {
@@ -54,11 +68,8 @@ test('a search with an expensive pattern still ends in the middle of what it has
   const reader = new EndlessReader(1);
   const message = { topic: 't', partition: 0, timestamp: 0, key: null, headers: [], value: Buffer.from('a') };
   reader.read = async () => Array.from({ length: 5000 }, (_, offset) => ({ ...message, offset }));
-  const slices = new Scheduler(reader.clock).slices();
-  slices.pause = () => reader.clock.advance(1);
-  const limits = { maxMessages: 1, maxBytes: 1, maxWaitMs: 0, turn: 0 };
-  const { searched } = await search(reader, '/b+/', limits, { clock: reader.clock, slices });
-  expect(searched).toBeLessThanOrEqual(500);
+  const { searched } = await find(reader, '/b+/', 0, { maxMs: 0, taskMs: 100 });
+  expect(searched).toBe(5);
   expect(reader.offsets.get(0)).toBe(searched);
 });
 
@@ -73,10 +84,10 @@ test('found messages are stored without their batches, and the rest is read agai
 test('a search is refused if one message takes too long', async () => {
   const reader = new EndlessReader(1);
   const message = { topic: 't', partition: 0, offset: 7, timestamp: 0, key: null, headers: [] };
-  reader.read = async () => [{ ...message, value: Buffer.alloc(100_000, 'a') }];
-  const slices = new Scheduler(reader.clock).slices();
-  // Each piece of the value takes a second.
-  slices.pause = () => reader.clock.advance(1000);
+  reader.read = async () => [{ ...message, value: Buffer.from('a') }];
+  const sandbox = new InlineSandbox();
+  vi.spyOn(sandbox, 'run').mockResolvedValueOnce([]).mockRejectedValue(new SandboxError('TIMEOUT', 'too slow'));
+  const ports = { clock: reader.clock, slices: new Scheduler(reader.clock).slices(), sandbox, owner: 'a' };
   const limits = { maxMessages: 1, maxBytes: 1, maxWaitMs: 0, turn: 0 };
-  await expect(search(reader, '/b{300}/', limits, { clock: reader.clock, slices })).rejects.toThrow('message 0:7');
+  await expect(search(reader, '/b/', limits, ports)).rejects.toThrow('message 0:7');
 });

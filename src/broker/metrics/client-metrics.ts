@@ -11,6 +11,7 @@ import { crc32c } from '../../../protocol/records/crc32c.ts';
 import { ZERO_UUID } from '../../../protocol/wire/uuid-text.ts';
 import { keptCopy } from '../../collections/kept-copy.ts';
 import { type ClientMetricsSubscription, clientMetricsSubscription } from '../../config/client-metrics-config.ts';
+import { PatternError } from '../../config/pattern-matcher.ts';
 import type { ClientDescription, InstanceSubscription, Push } from '../../handlers/context.ts';
 import {
   ConfigResource,
@@ -65,6 +66,8 @@ export class ClientMetrics {
   /** The subscriptions' configs as text, to detect changes. */
   #described = '[]';
   #subscriptions: ReadonlyMap<string, ClientMetricsSubscription> = new Map();
+  /** Subscriptions whose failure was logged. Apache Kafka may have stored patterns that cannot be run here. */
+  readonly #reported = new WeakSet<ClientMetricsSubscription>();
   /** The least recently heard of first. */
   readonly #instances = new Map<string, Instance>();
   #keptBytes = 0;
@@ -111,9 +114,9 @@ export class ClientMetrics {
   }
 
   /** Throws THROTTLING_QUOTA_EXCEEDED if the client asks again too early. */
-  subscribe(askedId: string, client: ClientDescription): InstanceSubscription {
+  async subscribe(askedId: string, client: ClientDescription): Promise<InstanceSubscription> {
     const id = askedId === ZERO_UUID ? randomUuid(this.#options.random) : askedId;
-    const instance = this.#instance(id, client);
+    const instance = await this.#instance(id, client);
     const nowMs = this.#options.clock.monotonic();
     const isDue = nowMs - Math.max(instance.lastGetMs, instance.lastPushMs) >= instance.pushIntervalMs;
     if (!isDue && instance.lastError === null) throw throttled(id);
@@ -123,12 +126,12 @@ export class ClientMetrics {
   }
 
   /** Throws the `KafkaError` that refuses the push. */
-  push(push: Push, client: ClientDescription): void {
+  async push(push: Push, client: ClientDescription): Promise<void> {
     const { clientInstanceId: id, terminating } = push;
     if (Object.values<string>(DirectoryId).includes(id)) {
       throw new KafkaError('INVALID_REQUEST', `Invalid request from the client [${id}], invalid client instance id`);
     }
-    const instance = this.#instance(id, client);
+    const instance = await this.#instance(id, client);
     this.#check(push, instance);
     instance.isTerminating = terminating;
     instance.lastError = null;
@@ -190,12 +193,14 @@ export class ClientMetrics {
   /**
    * The instance for the current subscriptions. Creates a new one if it is unknown or the subscriptions have changed.
    */
-  #instance(id: string, client: ClientDescription): Instance {
+  async #instance(id: string, client: ClientDescription): Promise<Instance> {
     const subscriptions = this.#current();
+    const isCurrent = this.#instances.get(id)?.madeFor === subscriptions;
+    const matching = isCurrent ? [] : await this.#matching(subscriptions, id, client);
     const known = this.#instances.get(id);
     this.#instances.delete(id);
     const disregard = known?.disregard ?? client.onDisconnect(() => this.#forget(id));
-    const instance = known?.madeFor === subscriptions ? known : made(id, client, subscriptions, known, disregard);
+    const instance = known?.madeFor === subscriptions ? known : made(id, matching, subscriptions, known, disregard);
     instance.heardMs = this.#options.clock.monotonic();
     this.#instances.set(id, instance);
     for (const [oldest, { heardMs, pushIntervalMs }] of this.#instances) {
@@ -204,6 +209,25 @@ export class ClientMetrics {
       this.#forget(oldest);
     }
     return instance;
+  }
+
+  async #matching(subscriptions: Instance['madeFor'], id: string, client: ClientDescription) {
+    const matching: ClientMetricsSubscription[] = [];
+    for (const [name, subscription] of subscriptions) {
+      try {
+        if (await isMatch(subscription, id, client)) matching.push(subscription);
+      } catch (err) {
+        if (!(err instanceof PatternError)) throw err;
+        if (err.code === 'BUSY') throw throttled(id);
+        if (this.#reported.has(subscription)) continue;
+        this.#reported.add(subscription);
+        this.#options.logger.error(
+          { err },
+          `a pattern of the client metrics subscription ${name} failed, so it does not match`,
+        );
+      }
+    }
+    return matching;
   }
 
   /** Forgets all clients. */
@@ -235,7 +259,6 @@ export class ClientMetrics {
     return this.#subscriptions;
   }
 
-  /** Apache Kafka may have stored patterns that cannot be run here. */
   #usable(name: string, configs: Configs): [string, ClientMetricsSubscription][] {
     try {
       return [[name, clientMetricsSubscription(configs)]];
@@ -248,15 +271,14 @@ export class ClientMetrics {
 
 function made(
   id: string,
-  client: ClientDescription,
+  matching: readonly ClientMetricsSubscription[],
   subscriptions: ReadonlyMap<string, ClientMetricsSubscription>,
   before: Instance | undefined,
   disregard: () => void,
 ): Instance {
   const metrics = new Set<string>();
   let pushIntervalMs = DEFAULT_INTERVAL_MS;
-  for (const subscription of subscriptions.values()) {
-    if (!isMatch(subscription, id, client)) continue;
+  for (const subscription of matching) {
     for (const prefix of subscription.metrics) metrics.add(prefix);
     pushIntervalMs = Math.min(pushIntervalMs, subscription.intervalMs);
   }
@@ -278,9 +300,10 @@ function made(
   };
 }
 
-function isMatch({ match }: ClientMetricsSubscription, id: string, client: ClientDescription): boolean {
+async function isMatch({ match }: ClientMetricsSubscription, id: string, client: ClientDescription): Promise<boolean> {
   for (const [selector, pattern] of match) {
-    if (!pattern.matches(selector === 'client_instance_id' ? id : client[selector])) return false;
+    const matching = await client.match(pattern, [selector === 'client_instance_id' ? id : client[selector]]);
+    if (matching.length === 0) return false;
   }
   return true;
 }

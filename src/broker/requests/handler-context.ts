@@ -21,6 +21,7 @@ import type { LoggerLevels } from '../../platform/logging/logger-levels.ts';
 import { RepeatedWarnings } from '../../platform/logging/repeated-warnings.ts';
 import type { Network } from '../../platform/network/network.ts';
 import type { Scheduler } from '../../platform/scheduler.ts';
+import type { Sandbox } from '../../platform/workers/sandbox.ts';
 import type { QuorumDescription } from '../../raft/messages.ts';
 import type { FetchMemory } from '../../replication/fetch-memory.ts';
 import type { FetchSessionCache } from '../../replication/fetch-session.ts';
@@ -43,6 +44,7 @@ export interface NodeParts {
   readonly config: BrokerConfig;
   readonly clock: Clock;
   readonly scheduler: Scheduler;
+  readonly sandbox: Sandbox;
   readonly network: Network;
   readonly buffers: BufferPool;
   readonly view: ConfigView;

@@ -2,7 +2,8 @@ import type { Cluster } from '../cluster.ts';
 import { LOOK_MS } from './group-leader.ts';
 
 interface TopicPattern {
-  matches(name: string): boolean;
+  /** Returns the names that match. */
+  matching(names: readonly string[]): Promise<readonly string[]>;
 }
 
 /** Topic names, or a pattern for them. */
@@ -19,7 +20,7 @@ export class Subscription {
   constructor(cluster: Cluster, wanted: WantedTopics) {
     this.#cluster = cluster;
     this.#wanted = wanted;
-    this.#topics = 'matches' in wanted ? [] : wanted;
+    this.#topics = 'matching' in wanted ? [] : wanted;
   }
 
   /**
@@ -29,7 +30,7 @@ export class Subscription {
   async topics(): Promise<readonly string[]> {
     const wanted = this.#wanted;
     const nowMs = this.#cluster.ports.clock.monotonic();
-    if (!('matches' in wanted) || nowMs - this.#lookedMs < LOOK_MS) return this.#topics;
+    if (!('matching' in wanted) || nowMs - this.#lookedMs < LOOK_MS) return this.#topics;
     this.#look ??= this.#lookFor(wanted).finally(() => {
       this.#look = undefined;
     });
@@ -39,9 +40,8 @@ export class Subscription {
 
   async #lookFor(wanted: TopicPattern): Promise<void> {
     const { topics } = await this.#cluster.retrying(() => this.#cluster.metadata(null));
-    const found = topics.flatMap(({ name, isInternal }) =>
-      !isInternal && name !== null && wanted.matches(name) ? [name] : [],
-    );
+    const names = topics.flatMap(({ name, isInternal }) => (isInternal || name === null ? [] : [name]));
+    const found = await wanted.matching(names);
     const before = new Set(this.#topics);
     if (found.length !== before.size || found.some((topic) => !before.has(topic))) this.#topics = found;
     this.#lookedMs = this.#cluster.ports.clock.monotonic();

@@ -32,6 +32,7 @@ import { type DescribedConsumerGroup, describeConsumerGroup } from './consumer/d
 import { consumerHeartbeat } from './consumer/heartbeat.ts';
 import { removeLeavers } from './consumer/leave.ts';
 import type { Heartbeat, HeartbeatAnswer, HeartbeatClient } from './consumer/request.ts';
+import { validatePattern } from './consumer/topic-patterns.ts';
 import { deleteGroup } from './delete-groups.ts';
 import { describeGroup, type GroupFilter, listGroups } from './describe-groups.ts';
 import { GroupCounts } from './group-counts.ts';
@@ -238,11 +239,14 @@ export class GroupCoordinator implements Coordinator {
   }
 
   /** Answers a member of a consumer group (KIP-848). */
-  consumerHeartbeat(request: Heartbeat, client: HeartbeatClient, payer?: string): Promise<HeartbeatAnswer> {
+  async consumerHeartbeat(request: Heartbeat, client: HeartbeatClient, payer?: string): Promise<HeartbeatAnswer> {
+    const { subscribedTopicRegex: pattern } = request;
+    // A decision cannot wait, so the pattern is validated first.
+    const patternError = pattern ? await validatePattern(client.match, pattern) : null;
     return this.#write(
       request.groupId,
       'consumer-heartbeat',
-      (state) => consumerHeartbeat(state, request, client),
+      (state) => consumerHeartbeat(state, request, client, patternError),
       payer,
     );
   }

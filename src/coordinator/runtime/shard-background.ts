@@ -36,10 +36,15 @@ export class ShardBackground<R> {
     input: Input,
     decide: (output: Output) => Decision<R, void>,
   ): void {
+    this.start(key, () => this.#executor.run(job, input), decide);
+  }
+
+  /** As `run`, for a computation that runs elsewhere. */
+  start<Output>(key: string, compute: () => Promise<Output>, decide: (output: Output) => Decision<R, void>): void {
     if (this.#running.has(key)) throw new Error(`${key} is running already`);
     this.#running.add(key);
     const { client } = this.#ledger;
-    const decided = this.#executor.run(job, input).then((output) => {
+    const decided = compute().then((output) => {
       const operation = (): Decision<R, void> => {
         this.#running.delete(key);
         return decide(output);

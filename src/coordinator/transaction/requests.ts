@@ -49,8 +49,6 @@ export interface TransactionFilter {
   readonly producerIds: readonly number[];
   /** Only transactions that are open for longer, in milliseconds; −1 for all. */
   readonly longerThanMs: number;
-  /** A regular expression for the whole id; null for all. */
-  readonly idPattern: string | null;
 }
 
 export interface ListedTransaction {

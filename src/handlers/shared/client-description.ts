@@ -1,10 +1,12 @@
+import type { Sandbox } from '../../platform/workers/sandbox.ts';
 import type { RequestContext } from '../request-context.ts';
+import { matcherFor } from './client-patterns.ts';
 
 /**
  * Describes a client with the attributes that client metrics subscriptions can match (KIP-714), and reports when it
  * disconnects.
  */
-export function clientDescription(context: RequestContext) {
+export function clientDescription(context: RequestContext, broker: { readonly sandbox: Sandbox }) {
   const { clientId, clientHost, clientPort, session } = context;
   return {
     client_id: clientId,
@@ -12,6 +14,7 @@ export function clientDescription(context: RequestContext) {
     client_software_version: session.softwareVersion,
     client_source_address: clientHost.slice(1),
     client_source_port: String(clientPort),
+    match: matcherFor(broker, context, 'java'),
     onDisconnect: (callback: () => void) => context.onDisconnect(callback),
   };
 }

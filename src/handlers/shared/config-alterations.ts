@@ -2,7 +2,10 @@
  * Common parts of AlterConfigs and IncrementalAlterConfigs: the broker's own checks before it asks the controller
  * (`ConfigAdminManager.preprocess`), and the answers in order of the request.
  */
+
 import { ErrorCode, errorName, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
+import { validateMatchPatterns } from '../../config/client-metrics-config.ts';
+import type { PatternMatcher } from '../../config/pattern-matcher.ts';
 import { findBrokerKey } from '../../config/settings.ts';
 import type { Decision } from '../../metadata/control/decision.ts';
 import { AlterConfigOp, type AlteredConfigs } from '../../metadata/controller-requests.ts';
@@ -11,6 +14,7 @@ import { ConfigResource } from '../../metadata/image/image.ts';
 import { checkConfigAccess, clusterForbidden, mayDoToCluster } from '../access/access.ts';
 import type { BrokerContext } from '../context.ts';
 import type { RequestContext } from '../request-context.ts';
+import { matcherFor } from './client-patterns.ts';
 
 interface Resource {
   readonly resourceType: number;
@@ -47,7 +51,7 @@ const KEPT_TYPES: ReadonlySet<number> = new Set([
 export async function alterResources<R extends Resource>(
   resources: readonly R[],
   context: RequestContext,
-  broker: Pick<BrokerContext, 'authorizer' | 'checkListenerConfigs' | 'config' | 'listenerType'>,
+  broker: Pick<BrokerContext, 'authorizer' | 'checkListenerConfigs' | 'config' | 'listenerType' | 'sandbox'>,
   alteration: Alteration<R>,
 ) {
   const settled = new Map<R, KafkaError | null>();
@@ -61,6 +65,9 @@ export async function alterResources<R extends Resource>(
       // The controller does not know the other configs of this broker.
       const [checked] = alteration.check(resource).answer;
       const failure = checked?.error ?? (await listenerFailure(resource, broker));
+      if (failure !== null) settled.set(resource, failure);
+    } else if (resource.resourceType === ConfigResource.CLIENT_METRICS) {
+      const failure = await patternFailure(resource, matcherFor(broker, context, 'java'));
       if (failure !== null) settled.set(resource, failure);
     }
   }
@@ -111,6 +118,18 @@ export function failedResources(
     errorCode,
     errorMessage: message,
   }));
+}
+
+/** Why the patterns of a client metrics subscription cannot be used; null if they can. */
+async function patternFailure({ configs }: Resource, match: PatternMatcher): Promise<KafkaError | null> {
+  try {
+    for (const { name, value, configOperation = AlterConfigOp.SET } of configs) {
+      if (name === 'match' && configOperation === AlterConfigOp.SET) await validateMatchPatterns(value ?? '', match);
+    }
+    return null;
+  } catch (failure) {
+    return toKafkaError(failure);
+  }
 }
 
 /** Why listeners cannot work with the certificates and keys in a broker's configs; undefined if they can. */

@@ -38,8 +38,9 @@ export function consumeRoutes(app: FastifyInstance, context: HttpContext): void 
       const opened = await openReader(request.query, ports);
       const reader = request.query.decode ? decoding(opened, request, context) : opened;
       const limits = { maxMessages, maxBytes: httpConsumeMaxBytes, maxWaitMs, turn: context.nextTurn(), signal };
+      const searching = { ...ports, sandbox: context.sandbox, owner: context.poolClientOf(request) };
       const { messages, searched }: Found =
-        text === undefined ? { messages: await reader.read(limits) } : await search(reader, text, limits, ports);
+        text === undefined ? { messages: await reader.read(limits) } : await search(reader, text, limits, searching);
       const heldBytes = messages.reduce((sum, each) => sum + messageBytes(each), 0);
       if (!memory.grow(heldBytes * JSON_FACTOR)) {
         throw new KafkaError('BROKER_NOT_AVAILABLE', 'http.max.in.flight.bytes is reached');

@@ -1,53 +1,47 @@
 /** Decides whether a message is one that a search wants. */
 import { KafkaError } from '../../../protocol/errors.ts';
-import { Pattern } from './pattern.ts';
+import { compileRe2, Re2Error } from '../../config/re2.ts';
 import { type Content, type Scalar, SearchedMessage } from './searched-message.ts';
 import { parseTerms, type Term, type Wanted } from './terms.ts';
 
 const MAX_TERMS = 20;
-/** Each is compiled at once, and has a cache of some megabytes. */
+/** Each has a cache of some megabytes. */
 const MAX_PATTERNS = 4;
-/** Values of a field between two chances to pause. */
-const VALUES_AT_ONCE = 32;
 const WORD_CHARACTER = /[\p{L}\p{N}]/u;
 
-/** Yields where the search may pause. */
-type Steps = Generator<undefined, boolean>;
-type Test = (message: SearchedMessage) => boolean | Steps;
+type Test = (message: SearchedMessage) => boolean;
 
-export class Filter {
-  readonly #tests: readonly { readonly test: Test; readonly isExcluded: boolean }[];
-  /** Texts of ASCII, in lower case, that each wanted message contains. */
-  readonly #clues: readonly string[];
-
-  /** Throws INVALID_REQUEST if the search is too large, or has an invalid regular expression. */
-  constructor(search: string) {
-    const terms = parseTerms(search);
-    if (terms.length > MAX_TERMS || terms.filter(({ wanted }) => wanted.kind === 'pattern').length > MAX_PATTERNS) {
-      const most = `${MAX_TERMS} terms, and ${MAX_PATTERNS} regular expressions`;
-      throw new KafkaError('INVALID_REQUEST', `a search can have ${most}. To find a long text, put it in quotes`);
-    }
-    this.#tests = terms.map((term) => ({ test: testOf(term), isExcluded: term.isExcluded }));
-    this.#clues = terms.map(clueOf).filter((clue) => clue !== '');
-  }
-
-  /** Whether all terms apply to the message. */
-  *matches(content: Content): Steps {
+/**
+ * Tests whether all terms apply to a message. Use it only in the sandbox.
+ * @throws INVALID_REQUEST if the search is too large, or has an invalid regular expression
+ */
+export function filterOf(search: string): (content: Content) => boolean {
+  const tests = termsOf(search).map((term) => ({ test: testOf(term), isExcluded: term.isExcluded }));
+  return (content) => {
     const message = new SearchedMessage(content);
-    for (const { test, isExcluded } of this.#tests) {
-      const result = test(message);
-      if ((typeof result === 'boolean' ? result : yield* result) === isExcluded) return false;
-      yield;
-    }
-    return true;
-  }
+    return tests.every(({ test, isExcluded }) => test(message) !== isExcluded);
+  };
+}
 
-  /** Whether some message of uncompressed batches may match. Several times as fast as to look at each message. */
-  mayBeIn(batches: Buffer): boolean {
-    if (this.#clues.length === 0) return true;
+/** Tests whether some message of uncompressed batches may match. Several times as fast as to look at each message. */
+export function batchFilterOf(search: string): (batches: Buffer) => boolean {
+  const clues = termsOf(search)
+    .map(clueOf)
+    .filter((clue) => clue !== '');
+  return (batches) => {
+    if (clues.length === 0) return true;
     const text = batches.toString('latin1').toLowerCase();
-    return this.#clues.every((clue) => text.includes(clue));
+    return clues.every((clue) => text.includes(clue));
+  };
+}
+
+function termsOf(search: string): Term[] {
+  const terms = parseTerms(search);
+  if (terms.length > MAX_TERMS || terms.filter(({ wanted }) => wanted.kind === 'pattern').length > MAX_PATTERNS) {
+    const most = `${MAX_TERMS} terms, and ${MAX_PATTERNS} regular expressions`;
+    throw new KafkaError('INVALID_REQUEST', `a search can have ${most}. To find a long text, put it in quotes`);
   }
+  return terms;
 }
 
 /** Only letters and digits of ASCII are the same bytes in every batch: JSON may escape other characters. */
@@ -61,11 +55,10 @@ function clueOf({ isExcluded, field, wanted }: Term): string {
 
 function testOf({ field, wanted, written }: Term): Test {
   if (wanted.kind === 'pattern') {
-    const pattern = new Pattern(wanted.source, wanted.ignoresCase);
-    return function* (message) {
+    const pattern = compiled(wanted.source, wanted.ignoresCase);
+    return (message) => {
       for (const each of field === undefined ? message.texts : message.field(field)) {
-        if (each === undefined) yield;
-        else if (yield* pattern.isIn(String(each))) return true;
+        if (pattern.test(String(each))) return true;
       }
       return false;
     };
@@ -77,15 +70,23 @@ function testOf({ field, wanted, written }: Term): Test {
   const testFor = scalarTest(wanted);
   // `urn:order:7` and `https://…` are no fields, and messages need not be JSON.
   const literal = written.toLowerCase();
-  return function* (message) {
+  return (message) => {
     const isWanted = testFor(message);
-    let steps = 0;
-    for (const each of message.field(field)) {
-      if (each !== undefined && isWanted(each)) return true;
-      if (++steps % VALUES_AT_ONCE === 0) yield;
-    }
+    for (const each of message.field(field)) if (isWanted(each)) return true;
     return message.lowerTexts.some((each) => hasWords(each, literal));
   };
+}
+
+function compiled(source: string, ignoresCase: boolean) {
+  try {
+    return compileRe2(ignoresCase ? `(?i)${source}` : source);
+  } catch (cause) {
+    if (!(cause instanceof Re2Error)) throw cause;
+    throw new KafkaError(
+      'INVALID_REQUEST',
+      `/${source}/ cannot be used as a regular expression (RE2): ${cause.description}. To find this text, put it in quotes`,
+    );
+  }
 }
 
 function scalarTest(

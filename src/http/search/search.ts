@@ -4,20 +4,22 @@ import type { ConsumedMessage } from '../../client/messages.ts';
 import { keptCopy } from '../../collections/kept-copy.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { Slices } from '../../platform/scheduler.ts';
+import { type Sandbox, SandboxError } from '../../platform/workers/sandbox.ts';
 import { messageBytes } from '../messages.ts';
 import type { MessageReader, ReadLimits } from '../topic-reader.ts';
-import { Filter } from './filter.ts';
+import { batchFilterOf } from './filter.ts';
+import { matchMessages } from './search-task.ts';
+import { type Content, contentOf } from './searched-message.ts';
 
 /** What one request may read. `next` continues. */
 const MAX_MS = 500;
 const MAX_BYTES = 64 * 1024 * 1024;
-/**
- * Guaranteed progress: a request examines what it has read for at least this many slices of the event loop, even if slow
- * fetches or other clients have used up its time.
- */
-const MIN_SLICES = 100;
-/** A request cannot end within a message, so one that takes longer is refused. */
-const MAX_MESSAGE_MS = 10_000;
+/** A task examines messages for this long. Then other tasks get their turn, and the request may end. */
+const TASK_MS = 100;
+/** A task cannot end within a message, so one that takes longer is refused. */
+const TASK_TIMEOUT_MS = 10_000;
+/** The keys, values and headers that the event loop copies for one task. */
+const TASK_STRINGS = 10_000;
 /** What is read at a time. */
 const PIECE = { maxMessages: 5000, maxBytes: 1024 * 1024 } as const;
 
@@ -27,62 +29,81 @@ export interface Found {
   readonly searched?: number;
 }
 
+interface SearchPorts {
+  readonly clock: Clock;
+  readonly slices: Slices;
+  readonly sandbox: Sandbox;
+  /** The client whose turns in the sandbox are used. */
+  readonly owner: string;
+}
+
 /** Reads until there are enough messages that match, or no more messages, or a limit is reached. */
 export async function search(
   reader: MessageReader,
   text: string,
   { maxMessages, maxBytes, maxWaitMs, ...limits }: ReadLimits,
-  { clock, slices }: { readonly clock: Clock; readonly slices: Slices },
+  { clock, slices, sandbox, owner }: SearchPorts,
 ): Promise<Found> {
-  const filter = new Filter(text);
+  const mayBeIn = batchFilterOf(text);
+  const options = { owner, timeoutMs: TASK_TIMEOUT_MS, signal: limits.signal };
+  const examine = (messages: readonly ConsumedMessage[]): Promise<boolean[]> =>
+    sandbox
+      .run(matchMessages, { search: text, messages: firstContents(messages), maxMs: TASK_MS }, options)
+      .catch((cause: unknown) => {
+        throw cause instanceof SandboxError ? toSearchError(cause, messages[0]) : cause;
+      });
+  // Validates the search, and starts a thread before the request's time runs.
+  await examine([]);
   const found: ConsumedMessage[] = [];
   let searched = 0;
-  let usedSlices = 0;
   let [readBytes, foundBytes] = [0, 0];
   const startMs = clock.monotonic();
   const leftMs = (ms: number): number => Math.max(0, startMs + ms - clock.monotonic());
   const isOver = (): boolean => readBytes >= MAX_BYTES || leftMs(Math.max(MAX_MS, maxWaitMs)) === 0;
+  const isFull = (): boolean => found.length >= maxMessages || foundBytes >= maxBytes;
   const wants = async (batches: Buffer): Promise<boolean> => {
     if (slices.isOver) await slices.pause();
     readBytes += batches.length;
     // The reader goes on until it has messages, so it gets some at the end.
-    return isOver() || filter.mayBeIn(batches);
+    return isOver() || mayBeIn(batches);
   };
   do {
     const waitMs = found.length > 0 ? 0 : leftMs(maxWaitMs);
     const piece = await reader.read({ ...limits, ...PIECE, maxWaitMs: waitMs, wants });
     if (piece.length === 0) break;
-    for (const [at, message] of piece.entries()) {
-      searched++;
-      const steps = filter.matches(message);
-      let step = steps.next();
-      let pausedMs: number | undefined;
-      for (; ; step = steps.next()) {
-        if (slices.isOver) {
-          pausedMs ??= clock.monotonic();
-          if (clock.monotonic() - pausedMs > MAX_MESSAGE_MS) throw tooSlow(message);
-          limits.signal?.throwIfAborted();
-          usedSlices++;
-          await slices.pause();
-        }
-        if (step.done === true) break;
-      }
-      if (step.value) {
+    for (let at = 0; at < piece.length; ) {
+      for (const isMatch of await examine(piece.slice(at))) {
+        const message = piece[at++]!;
+        searched++;
+        if (!isMatch) continue;
         found.push(copyOf(message));
         foundBytes += messageBytes(message);
+        if (isFull()) break;
       }
-      const isLate = pausedMs !== undefined && usedSlices >= MIN_SLICES && isOver();
-      if (found.length < maxMessages && foundBytes < maxBytes && !isLate) continue;
-      reader.unread(piece.slice(at + 1));
+      if (!isFull() && !isOver()) continue;
+      reader.unread(piece.slice(at));
       return { messages: found, searched: searched + reader.leftOut };
     }
   } while (!isOver());
   return { messages: found, searched: searched + reader.leftOut };
 }
 
-function tooSlow({ partition, offset }: ConsumedMessage): KafkaError {
-  const sentence = `the search takes too long for the message ${partition}:${offset}; use a simpler regular expression`;
-  return new KafkaError('INVALID_REQUEST', sentence);
+/** The input of one task. */
+function firstContents(messages: readonly ConsumedMessage[]): Content[] {
+  const contents: Content[] = [];
+  for (let strings = 0; strings < TASK_STRINGS && contents.length < messages.length; ) {
+    const content = contentOf(messages[contents.length]!);
+    contents.push(content);
+    strings += content.length;
+  }
+  return contents;
+}
+
+function toSearchError(cause: SandboxError, first: ConsumedMessage | undefined): KafkaError {
+  if (cause.code === 'QUEUE_FULL') return new KafkaError('BROKER_NOT_AVAILABLE', cause.message, { cause });
+  const where = first === undefined ? '' : ` at or after message ${first.partition}:${first.offset}`;
+  const message = `the search is too expensive${where}: ${cause.message}; use a simpler regular expression`;
+  return new KafkaError('INVALID_REQUEST', message, { cause });
 }
 
 /** The message without the memory of all others that were read with it. */

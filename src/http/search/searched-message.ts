@@ -3,12 +3,19 @@
 import type { ConsumedMessage } from '../../client/messages.ts';
 import { parseUntrustedJson } from '../../collections/untrusted-json.ts';
 
-export type Content = Pick<ConsumedMessage, 'key' | 'value' | 'headers'>;
+/** A message as strings, which are cheap to copy to a thread. Headers are pairs of name and value. */
+export type Content = readonly [key: string | null, value: string | null, ...headers: (string | null)[]];
 export type Scalar = string | number | boolean | null;
 
-/** Larger values would hold the event loop while they are parsed. They are searched as text only. */
+/** Larger values take too much memory when they are parsed. They are searched as text only. */
 const MAX_JSON_LENGTH = 2 * 1024 * 1024;
 const ESCAPE = /\\u([0-9a-fA-F]{4})/g;
+
+export function contentOf({ key, value, headers }: Pick<ConsumedMessage, 'key' | 'value' | 'headers'>): Content {
+  const content: [...Content] = [key?.toString() ?? null, value?.toString() ?? null];
+  for (const header of headers) content.push(header.key, header.value?.toString() ?? null);
+  return content;
+}
 
 export class SearchedMessage {
   readonly #content: Content;
@@ -24,10 +31,8 @@ export class SearchedMessage {
   /** The value, the key, and the names and values of the headers. */
   get texts(): readonly string[] {
     if (this.#texts !== undefined) return this.#texts;
-    const { key, value, headers } = this.#content;
-    this.#texts = [];
-    for (const each of [value, key]) if (each !== null) this.#texts.push(each.toString());
-    for (const header of headers) this.#texts.push(header.key, header.value?.toString() ?? '');
+    const [key, value, ...headers] = this.#content;
+    this.#texts = [...[value, key].filter((each) => each !== null), ...headers.map((each) => each ?? '')];
     // Many writers of JSON escape all letters beyond ASCII.
     for (const text of this.#texts.filter(hasEscapes)) this.#texts.push(text.replace(ESCAPE, letterOf));
     return this.#texts;
@@ -40,18 +45,18 @@ export class SearchedMessage {
 
   /**
    * All that a path names: fields of a JSON value, a header, and for `key`, `value`, `key.…`, `value.…` and `header.…`
-   * these parts of the message. Undefined stands for each step that finds nothing, so that the caller can pause.
+   * these parts of the message.
    */
-  *field(path: string): Generator<Scalar | undefined, void> {
-    const { key, value, headers } = this.#content;
+  *field(path: string): Generator<Scalar, void> {
+    const [key, value, ...headers] = this.#content;
     if (!this.#isParsed) [this.#json, this.#isParsed] = [jsonOf(value), true];
     yield* scalarsAt(this.#json, path);
-    if (path === 'key') yield key?.toString() ?? null;
-    else if (path === 'value') yield value?.toString() ?? null;
+    if (path === 'key') yield key;
+    else if (path === 'value') yield value;
     else if (path.startsWith('key.')) yield* scalarsAt(jsonOf(key), path.slice('key.'.length));
     else if (path.startsWith('value.')) yield* scalarsAt(this.#json, path.slice('value.'.length));
-    for (const header of headers) {
-      if (path === header.key || path === `header.${header.key}`) yield header.value?.toString() ?? null;
+    for (let at = 0; at < headers.length; at += 2) {
+      if (path === headers[at] || path === `header.${headers[at]}`) yield headers[at + 1] ?? null;
     }
   }
 }
@@ -64,10 +69,9 @@ function letterOf(_escape: string, code: string): string {
   return String.fromCharCode(Number.parseInt(code, 16));
 }
 
-/** Undefined unless the bytes are an object or a list. */
-function jsonOf(bytes: Buffer | null): unknown {
-  if (bytes === null || bytes.length > MAX_JSON_LENGTH) return undefined;
-  const text = bytes.toString();
+/** Undefined unless the text is an object or a list. */
+function jsonOf(text: string | null): unknown {
+  if (text === null || text.length > MAX_JSON_LENGTH) return undefined;
   if (!/^\s*[[{]/.test(text)) return undefined;
   try {
     return parseUntrustedJson(text);
@@ -80,11 +84,11 @@ function jsonOf(bytes: Buffer | null): unknown {
  * The scalars at the path, and all below it. A path goes through lists, and names may contain dots. No recursion, because
  * JSON can be nested deeper than the stack.
  */
-function* scalarsAt(json: unknown, path: string): Generator<Scalar | undefined, void> {
+function* scalarsAt(json: unknown, path: string): Generator<Scalar, void> {
   const open: [nodes: readonly unknown[], rest: string][] = [[[json], path]];
   for (const [nodes, rest] of open) {
     for (const node of nodes) {
-      yield rest === '' && isScalar(node) ? node : undefined;
+      if (rest === '' && isScalar(node)) yield node;
       if (Array.isArray(node)) open.push([node, rest]);
       else if (typeof node !== 'object' || node === null) continue;
       else if (rest === '') open.push([Object.values(node), rest]);

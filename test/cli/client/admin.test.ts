@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream';
 import { expect, onTestFinished, test } from 'vitest';
 import { followingMinIsr } from '../../../src/client/admin/topic-changes.ts';
-import { matchesPattern } from '../../../src/client/admin/topic-patterns.ts';
+import { globMatcher } from '../../../src/client/admin/topic-patterns.ts';
 import { startCluster } from '../../../src/index.ts';
 import { systemRandom } from '../../../src/platform/random.ts';
 import { POLL_TIMEOUT_MS } from '../../support/timeouts.ts';
@@ -34,12 +34,13 @@ test.each([
   ['*.eu', 'ordersxeu', false],
   ['a*b*b', 'ab', false],
   ['a*b*b', 'abb', true],
+  ['a**b***', 'ab', true],
   ['ab*ba', 'aba', false],
   ['*', '_schemas', false],
   ['__*', '__consumer_offsets', true],
   [`${'*a'.repeat(100)}*b`, 'a'.repeat(249), false],
 ])('patterns match names: case %#', (pattern, name, isMatch) => {
-  expect(matchesPattern(pattern, name)).toBe(isMatch);
+  expect(globMatcher(pattern)(name)).toBe(isMatch);
 });
 
 test.each([

@@ -1,4 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { PatternError } from '../../../src/config/pattern-matcher.ts';
+import { SandboxError } from '../../../src/platform/workers/sandbox.ts';
 import { assignmentOf, ConsumerFixture } from '../support/consumer-fixture.ts';
 import { settled } from '../support/counters.ts';
 import { GROUP } from '../support/group-fixture.ts';
@@ -153,6 +155,22 @@ describe('a consumer group', () => {
     await fixture.beat('a', 2);
     await settled();
     expect(assignmentOf(await fixture.beat('a', 2))).toBe('log-a 0, log-b 0');
+  });
+
+  it.each(['TIMEOUT', 'QUEUE_FULL'] as const)('keeps the topics of a regular expression after %s', async (code) => {
+    const fixture = await ConsumerFixture.start({ 'log-a': 1 });
+    await fixture.enter('a', { subscribedTopicRegex: 'log-.*' });
+    await fixture.clock.advance(100);
+    expect(assignmentOf(await fixture.beat('a', 1))).toBe('log-a 0');
+    fixture.match = () => Promise.reject(new PatternError(new SandboxError(code, 'limit')));
+    await fixture.setTopics({ 'log-a': 1, 'log-b': 1 });
+    await fixture.clock.advance(10_001);
+    await fixture.beat('a', 2);
+    await settled();
+    expect(assignmentOf(await fixture.enter('a', { subscribedTopicRegex: 'log-.*' }))).toBe('log-a 0');
+    expect(await fixture.refusal(fixture.enter('b', { subscribedTopicRegex: 'new' }))).toBe(
+      code === 'TIMEOUT' ? 'INVALID_REGULAR_EXPRESSION' : 'COORDINATOR_LOAD_IN_PROGRESS',
+    );
   });
 
   it('uses the assignor that most members prefer', async () => {

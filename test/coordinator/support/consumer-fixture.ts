@@ -8,6 +8,7 @@ import {
   type PartitionRegistration,
   type TopicImage,
 } from '../../../src/metadata/image/image.ts';
+import { matchRe2 } from '../../support/patterns.ts';
 import type { FakePartitionWriter } from './fake-partition-writer.ts';
 import { GROUP, GroupFixture } from './group-fixture.ts';
 
@@ -69,6 +70,8 @@ export class ConsumerFixture extends GroupFixture {
     await this.coordinator.topicsChanged(changes);
   }
 
+  match = matchRe2;
+
   beat(
     memberId: string,
     memberEpoch: number,
@@ -89,7 +92,7 @@ export class ConsumerFixture extends GroupFixture {
       topicPartitions: null,
       ...request,
     };
-    const client = { clientId, clientHost: '/127.0.0.1', createsMemberId: true, mayDescribe };
+    const client = { clientId, clientHost: '/127.0.0.1', createsMemberId: true, mayDescribe, match: this.match };
     return this.coordinator.consumerHeartbeat(heartbeat, client);
   }
 

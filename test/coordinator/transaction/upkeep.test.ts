@@ -47,7 +47,7 @@ it('an id that nobody uses expires, but not while its transaction is open', asyn
   expect(await fixture.init()).toEqual({ producerId: 1001, producerEpoch: 0 });
 });
 
-it('transactions are listed by state, producer, duration and id', async () => {
+it('transactions are listed by state, producer and duration', async () => {
   const fixture = await TransactionFixture.elected();
   const init = (transactionalId: string) =>
     fixture.coordinator.initProducerId({
@@ -55,7 +55,7 @@ it('transactions are listed by state, producer, duration and id', async () => {
       ...{ enableTwoPhaseCommit: false, keepPreparedTransaction: false },
     });
   const list = async (filter: object) => {
-    const all = { states: [], producerIds: [], longerThanMs: -1, idPattern: null };
+    const all = { states: [], producerIds: [], longerThanMs: -1 };
     const { transactions, unknownStates } = await fixture.coordinator.list({ ...all, ...filter });
     return [...transactions.map(({ transactionalId }) => transactionalId), ...unknownStates];
   };
@@ -70,8 +70,6 @@ it('transactions are listed by state, producer, duration and id', async () => {
   expect(await list({ producerIds: [1000] })).toEqual(['a-1']);
   expect(await list({ states: ['Ongoing'], longerThanMs: 4999 })).toEqual(['b-2']);
   expect(await list({ states: ['Ongoing'], longerThanMs: 5000 })).toEqual([]);
-  expect(await list({ idPattern: 'b-.*' })).toEqual(['b-2']);
-  expect(await errorOf(list({ idPattern: '(' }))).toBe('INVALID_REGULAR_EXPRESSION');
   expect(await fixture.coordinator.summary()).toEqual({
     ids: new Map([
       ['Empty', 1],

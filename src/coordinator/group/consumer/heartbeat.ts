@@ -1,4 +1,5 @@
 /** ConsumerGroupHeartbeat: members join and leave, report their partitions, and learn their assignment. */
+import type { KafkaError } from '../../../../protocol/errors.ts';
 import { randomUuid } from '../../../platform/random.ts';
 import type { GroupRecord } from '../group-records.ts';
 import type { GroupState, GroupWrite } from '../group-state.ts';
@@ -22,24 +23,26 @@ import { refreshPatterns, updatedSubscription } from './subscriptions.ts';
 
 /**
  * @throws the errors of `checkHeartbeat` and `senderOf`, GROUP_ID_NOT_FOUND, GROUP_MAX_SIZE_REACHED,
- * INVALID_REGULAR_EXPRESSION
+ * and `patternError` if the request's pattern is new to the group
  */
 export function consumerHeartbeat(
   state: GroupState,
   request: Heartbeat,
   client: HeartbeatClient,
+  patternError: KafkaError | null,
 ): GroupWrite<HeartbeatAnswer> {
   checkHeartbeat(request, client, state.config.consumerAssignors);
   const isLeaving = request.memberEpoch === LEAVING_EPOCH || request.memberEpoch === AWAY_EPOCH;
   if (isLeaving) return leaveGroup(state, request);
   const memberId = request.memberId === '' ? randomUuid(state.random) : request.memberId;
-  return continueMembership(state, { ...request, memberId }, client);
+  return continueMembership(state, { ...request, memberId }, client, patternError);
 }
 
 function continueMembership(
   state: GroupState,
   request: Heartbeat,
   client: HeartbeatClient,
+  patternError: KafkaError | null,
 ): GroupWrite<HeartbeatAnswer> {
   const { groupId, memberId, memberEpoch, topicPartitions: reported } = request;
   const { group, records: ofType } = groupFor(state, request);
@@ -48,9 +51,10 @@ function continueMembership(
   checkSize(group, sender, state.config.consumerMaxSize);
   const { member: before } = sender;
   const subscription = updatedSubscription(before.subscription, request, client);
+  if (patternError !== null && !group.overview().patterns.has(request.subscribedTopicRegex ?? '')) throw patternError;
   checkBudget(state.ledger, group, sender, subscription);
   const { epoch, current } = progress(state, group, { sender, subscription, reported }, records);
-  refreshPatterns(state, group, subscription.subscribedTopicRegex, client.mayDescribe);
+  refreshPatterns(state, group, subscription.subscribedTopicRegex, client);
   if (ofType.length > 0) consumerSessions.restart(state, group);
   consumerSessions.start(state, groupId, memberId, subscription);
 

@@ -1,7 +1,9 @@
 /** ConsumerGroupHeartbeat: the request with its client, and the checks that need no group. */
+
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { consumerGroupHeartbeatRequest } from '../../../../protocol/schema/68-consumer-group-heartbeat.ts';
 import type { Decoded } from '../../../../protocol/schema/table.ts';
+import type { PatternMatcher } from '../../../config/pattern-matcher.ts';
 import { AWAY_EPOCH, JOINING_EPOCH, LEAVING_EPOCH, type ReportedPartitions } from '../modern/current-assignment.ts';
 import { checkNotEmpty, invalidRequest } from '../modern/members.ts';
 
@@ -23,6 +25,7 @@ export interface HeartbeatClient {
   /** Whether the client creates its member id (from version 1 on). */
   readonly createsMemberId: boolean;
   mayDescribe(topic: string): boolean;
+  readonly match: PatternMatcher;
 }
 
 /** @throws INVALID_REQUEST, UNSUPPORTED_ASSIGNOR */

@@ -6,7 +6,7 @@ import type { ModernRecord } from '../modern/modern-records.ts';
 import { type ConsumerGroup, type ConsumerMember, type Patterns, topicsOf } from './consumer-group.ts';
 import { epochRecord, patternRecord, type ResolvedPattern, type Subscription } from './consumer-records.ts';
 import type { Heartbeat, HeartbeatClient } from './request.ts';
-import { checkPattern, resolvePatterns } from './topic-patterns.ts';
+import { resolvePatterns } from './topic-patterns.ts';
 
 /** Topics are created often, and each refresh looks at all of them. */
 const MIN_REFRESH_INTERVAL_MS = 10_000;
@@ -47,7 +47,6 @@ export function metadataHashOf(state: GroupState, patterns: Patterns, members: I
 /**
  * Adds the tombstone of the old regular expression to `records` if nobody else has it. Returns whether the member's topics
  * are different now. Those of a new regular expression are known later.
- * @throws INVALID_REGULAR_EXPRESSION
  */
 export function changePattern(
   group: ConsumerGroup,
@@ -59,7 +58,6 @@ export function changePattern(
   const { patterns } = group.overview();
   if (old && patterns.get(old) === 1) records.push(patternRecord(group.groupId, old, null));
   if (!next) return true;
-  if (!patterns.has(next)) checkPattern(next);
   return group.patterns.has(next);
 }
 
@@ -68,7 +66,7 @@ export function refreshPatterns(
   state: GroupState,
   group: ConsumerGroup,
   pattern: string | null,
-  mayDescribe: (topic: string) => boolean,
+  { match, mayDescribe }: HeartbeatClient,
 ): void {
   const { groupId } = group;
   const key = `patterns-${groupId}`;
@@ -78,12 +76,14 @@ export function refreshPatterns(
   const resolved = Array.from(patterns, (each) => group.patterns.get(each));
   if (!resolved.includes(undefined) && !isRefreshDue(state, resolved[0]!)) return;
   const { offset: version, topicsByName } = state.image();
-  const input = { patterns: [...patterns], topicNames: [...topicsByName.keys()] };
-  state.background.run(key, resolvePatterns, input, (matching) => {
+  const resolve = () => resolvePatterns(match, patterns, topicsByName);
+  state.background.start(key, resolve, (matching) => {
     const timestamp = state.clock.now();
     const found = new Map<string, ResolvedPattern>();
     for (const [each, names] of matching) {
-      found.set(each, { topics: names.filter(mayDescribe).sort(), version, timestamp });
+      // Members keep their partitions if a refresh exceeds the limits.
+      const topics = names?.filter(mayDescribe).sort() ?? group.patterns.get(each)?.topics ?? [];
+      found.set(each, { topics, version, timestamp });
     }
     return { records: resolvedRecords(state, groupId, found), response: undefined };
   });

@@ -1,15 +1,16 @@
 /** Subscriptions by regular expression: RE2's syntax, held against whole topic names. */
 import { KafkaError } from '../../../../protocol/errors.ts';
-import { compileRe2, Re2Error } from '../../../config/re2.ts';
-import type { Job } from '../../../platform/workers/executor.ts';
+import { PatternError, type PatternMatcher } from '../../../config/pattern-matcher.ts';
 
-/** @throws INVALID_REGULAR_EXPRESSION */
-export function checkPattern(pattern: string): void {
+/** The error for a heartbeat that brings this pattern into a group, or null if the pattern is valid. */
+export async function validatePattern(match: PatternMatcher, pattern: string): Promise<KafkaError | null> {
   try {
-    compileRe2(pattern);
+    await match(pattern, []);
+    return null;
   } catch (cause) {
-    if (!(cause instanceof Re2Error)) throw cause;
-    throw new KafkaError(
+    if (!(cause instanceof PatternError)) throw cause;
+    if (cause.code === 'BUSY') return new KafkaError('COORDINATOR_LOAD_IN_PROGRESS', cause.message, { cause });
+    return new KafkaError(
       'INVALID_REGULAR_EXPRESSION',
       `SubscribedTopicRegex \`${pattern}\` is not a valid regular expression: ${cause.description}.`,
       { cause },
@@ -17,35 +18,23 @@ export function checkPattern(pattern: string): void {
   }
 }
 
-interface PatternsAndTopics {
-  readonly patterns: readonly string[];
-  readonly topicNames: readonly string[];
-}
-
-/** Finds the topics of each pattern. Invalid ones, which another broker may have accepted, match nothing. */
-export const resolvePatterns: Job<PatternsAndTopics, ReadonlyMap<string, readonly string[]>> = {
-  name: 'resolve-topic-patterns',
-  *run({ patterns, topicNames }) {
-    const resolved = new Map<string, string[]>();
-    for (const pattern of patterns) {
-      const matches = matcherOf(pattern);
-      const matching: string[] = [];
-      for (const name of topicNames) {
-        yield;
-        if (matches(name)) matching.push(name);
-      }
-      resolved.set(pattern, matching);
+/**
+ * Finds the topics of each pattern. Invalid ones, which another broker may have accepted, match nothing. The result is null
+ * for a pattern that exceeded the sandbox's limits, and missing if the sandbox was busy.
+ */
+export async function resolvePatterns(
+  match: PatternMatcher,
+  patterns: Iterable<string>,
+  topics: { keys(): Iterable<string> },
+): Promise<Map<string, readonly string[] | null>> {
+  const resolved = new Map<string, readonly string[] | null>();
+  for (const pattern of patterns) {
+    try {
+      resolved.set(pattern, await match(pattern, topics.keys()));
+    } catch (cause) {
+      if (!(cause instanceof PatternError)) throw cause;
+      if (cause.code !== 'BUSY') resolved.set(pattern, cause.code === 'INVALID' ? [] : null);
     }
-    return resolved;
-  },
-};
-
-function matcherOf(pattern: string): (topicName: string) => boolean {
-  try {
-    const compiled = compileRe2(pattern);
-    return (topicName) => compiled.testExact(topicName);
-  } catch (cause) {
-    if (!(cause instanceof Re2Error)) throw cause;
-    return () => false;
   }
+  return resolved;
 }

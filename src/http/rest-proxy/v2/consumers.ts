@@ -1,8 +1,9 @@
 /** The consumer routes of the REST Proxy: create, subscribe, read, seek, commit and delete. */
 
 import type { FastifyInstance, FastifyRequest } from 'fastify';
+import { KafkaError } from '../../../../protocol/errors.ts';
 import type { WantedTopics } from '../../../client/groups/subscription.ts';
-import { JavaPattern } from '../../../config/java-pattern.ts';
+import { PatternError, type PatternMatcher, patternMatcher } from '../../../config/pattern-matcher.ts';
 import type { HttpContext } from '../../context.ts';
 import { converted } from '../../message-texts.ts';
 import { objectOf, offset } from '../../open-api/schemas.ts';
@@ -68,7 +69,11 @@ export function consumerRoutes(app: FastifyInstance, context: HttpContext, insta
   });
 
   app.post<{ Params: InstanceParams; Body: Body }>(`${INSTANCE}/subscription`, async (request, reply) => {
-    await of(request).subscribe(topicsIn(request.body));
+    const match = patternMatcher(context.sandbox, context.poolClientOf(request), 'java');
+    // The instance must exist before its pattern is compiled, and may be deleted meanwhile.
+    of(request);
+    const topics = await topicsIn(request.body, match);
+    await of(request).subscribe(topics);
     reply.status(204);
   });
   app.get<{ Params: InstanceParams }>(`${INSTANCE}/subscription`, async (request) => ({
@@ -182,16 +187,18 @@ function settingsIn(body: Body) {
   } as const;
 }
 
-function topicsIn(body: Body): WantedTopics {
+async function topicsIn(body: Body, match: PatternMatcher): Promise<WantedTopics> {
   const { topics, topic_pattern: pattern } = body ?? {};
   if (Array.isArray(topics) && topics.every((topic) => typeof topic === 'string')) return topics;
   if (typeof pattern !== 'string') throw unprocessable('topics must be a list of names, or topic_pattern a pattern');
-  try {
-    return new JavaPattern(pattern, { isLinear: true });
-  } catch (cause) {
-    if (!(cause instanceof SyntaxError)) throw cause;
-    throw new RestError(RestCode.UNPROCESSABLE, `topic_pattern: ${cause.message}`, { cause });
-  }
+  const matching = (names: readonly string[]) =>
+    match(pattern, names).catch((cause: unknown) => {
+      if (!(cause instanceof PatternError)) throw cause;
+      if (cause.code === 'BUSY') throw new KafkaError('BROKER_NOT_AVAILABLE', cause.message, { cause });
+      throw new RestError(RestCode.UNPROCESSABLE, `topic_pattern: ${cause.message}`, { cause });
+    });
+  await matching([]);
+  return { matching };
 }
 
 function offsetsIn(body: Body): TopicPartitionOffset[] {
