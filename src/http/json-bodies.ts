@@ -6,9 +6,10 @@
 import { isUtf8 } from 'node:buffer';
 import { errorCodes, type FastifyBodyParser, type FastifyInstance, type FastifyRequest } from 'fastify';
 import { KafkaError } from '../../protocol/errors.ts';
-import { keepJsonValues } from './json-values.ts';
+import type { IsKept } from './json-text.ts';
+import { isJsonValue } from './json-values.ts';
 import { type Problem, problem } from './problem.ts';
-import { InvalidJsonRequest, type KeepText, parseRequestJson } from './request-json.ts';
+import { InvalidJsonRequest, parseRequestJson } from './request-json.ts';
 
 /** Fastify's error codes for unreadable bodies. */
 const WHY_UNREAD: Readonly<Record<string, string>> = {
@@ -20,17 +21,17 @@ export function acceptJsonOfCurl(app: FastifyInstance): void {
   // Fastify's own parsers accept text as a body, and refuse an empty body that a client declares as JSON.
   app.removeContentTypeParser(['application/json', 'text/plain']);
   const types = ['application/json', 'application/x-www-form-urlencoded'];
-  app.addContentTypeParser(types, { parseAs: 'buffer' }, jsonParser(keepJsonValues));
+  app.addContentTypeParser(types, { parseAs: 'buffer' }, jsonParser(isJsonValue));
 }
 
 /**
  * Refuses invalid UTF-8, which Fastify's parser replaces by U+FFFD. An empty body is undefined.
  */
-export function jsonParser(keep?: KeepText): FastifyBodyParser<Buffer> {
+export function jsonParser(isKept?: IsKept): FastifyBodyParser<Buffer> {
   return (_request, bytes, done) => {
     let body: unknown;
     try {
-      body = parseBody(bytes, keep);
+      body = parseBody(bytes, isKept);
     } catch (failure) {
       return done(failure instanceof SyntaxError ? new errorCodes.FST_ERR_CTP_INVALID_JSON_BODY() : (failure as Error));
     }
@@ -38,12 +39,12 @@ export function jsonParser(keep?: KeepText): FastifyBodyParser<Buffer> {
   };
 }
 
-function parseBody(bytes: Buffer, keep: KeepText | undefined): unknown {
+function parseBody(bytes: Buffer, isKept: IsKept | undefined): unknown {
   if (bytes.length === 0) return undefined;
   if (!isUtf8(bytes)) throw new InvalidJsonRequest('the body is not UTF-8');
   // Some Windows tools write a byte order mark.
   const text = bytes.toString().replace(/^\uFEFF/, '');
-  const body = parseRequestJson(text, keep);
+  const body = parseRequestJson(text, isKept);
   if (/proto|\\u00/.test(text) && hasPrototype(body)) {
     throw new InvalidJsonRequest('the body has a property __proto__ or constructor.prototype');
   }

@@ -22,13 +22,21 @@ export class JsonText {
 /** Property names and list indexes, from the root of a document. */
 export type JsonPath = readonly (string | number)[];
 
+/** Whether the value at a path is record data, which keeps its text. */
+export type IsKept = (path: JsonPath) => boolean;
+
 /** No request has message data at a deeper level. */
-const MAX_PATH_LENGTH = 8;
-const Char = {
+export const MAX_PATH_LENGTH = 8;
+export const Char = {
+  TAB: 0x09,
+  LINE_FEED: 0x0a,
+  RETURN: 0x0d,
   SPACE: 0x20,
   QUOTE: 0x22,
   COMMA: 0x2c,
+  COLON: 0x3a,
   BRACKET: 0x5b,
+  BACKSLASH: 0x5c,
   END_BRACKET: 0x5d,
   BRACE: 0x7b,
   END_BRACE: 0x7d,
@@ -38,7 +46,7 @@ const Char = {
  * Replaces the objects, lists and numbers at the chosen paths by their text. Other values survive parsing.
  * @param parsed the result of parsing `json`; it is changed and returned
  */
-export function keepText(parsed: unknown, json: string, isKept: (path: JsonPath) => boolean): unknown {
+export function keepText(parsed: unknown, json: string, isKept: IsKept): unknown {
   const path: (string | number)[] = [];
   // With a repeated property, `node` belongs to its last occurrence. That is visited last, so its text wins.
   const visitChildren = (node: object, start: number): number => {
@@ -97,19 +105,20 @@ export function isDeeperThan(json: string, limit: number): boolean {
   return false;
 }
 
+/** Works on bytes: joining a million slices of a string takes a third of a second. */
 function withoutSpace(json: string): string {
-  let text = '';
-  let from = 0;
-  for (let at = 0; at < json.length; ) {
-    const char = json.charCodeAt(at);
-    if (char > Char.SPACE) at = char === Char.QUOTE ? afterString(json, at) : at + 1;
-    else {
-      text += json.slice(from, at);
-      at = afterSpace(json, at);
-      from = at;
-    }
+  if (!/\s/.test(json)) return json;
+  const bytes = Buffer.from(json);
+  let length = 0;
+  let isInString = false;
+  for (let at = 0; at < bytes.length; at++) {
+    const byte = bytes[at]!;
+    if (byte <= Char.SPACE && !isInString) continue;
+    bytes[length++] = byte;
+    if (byte === Char.QUOTE) isInString = !isInString;
+    else if (byte === Char.BACKSLASH) bytes[length++] = bytes[++at]!;
   }
-  return text + json.slice(from);
+  return bytes.toString('utf8', 0, length);
 }
 
 function afterValue(json: string, start: number): number {

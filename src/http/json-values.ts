@@ -8,7 +8,7 @@ import { KafkaError } from '../../protocol/errors.ts';
 import type { RecordHeader } from '../../protocol/records/record.ts';
 import { type HeadersOf, headerEntries, headersByKey } from '../client/messages.ts';
 import { parseUntrustedJson } from '../collections/untrusted-json.ts';
-import { isDeeperThan, type JsonPath, JsonText, keepText } from './json-text.ts';
+import { isDeeperThan, type JsonPath, JsonText } from './json-text.ts';
 import type { FromSchema } from './open-api/from-schema.ts';
 import type { bytes as bytesSchema, valueFormat } from './open-api/schemas.ts';
 
@@ -27,13 +27,11 @@ const BASE64 = /^[A-Za-z0-9+/]*(={0,2})$/;
  */
 const MAX_DEPTH = 1000;
 
-/** Makes each `{"json": …}` of a parsed request, frame or line keep its text. `toBytes` needs that to store it unchanged. */
-export function keepJsonValues(parsed: unknown, json: string): unknown {
-  return keepText(parsed, json, isJsonValue);
-}
-
-/** A header may be named `json` too. */
-function isJsonValue(path: JsonPath): boolean {
+/**
+ * Selects each `{"json": …}` of a request, frame or line. It must keep its text, so that `toBytes` stores it unchanged. A header
+ * may be named `json` too.
+ */
+export function isJsonValue(path: JsonPath): boolean {
   if (path.at(-1) !== 'json') return false;
   return path.at(-2) === 'key' || path.at(-2) === 'value' || path.slice(0, -2).includes('headers');
 }

@@ -2,10 +2,16 @@
 import { KafkaError } from '../../protocol/errors.ts';
 import { MAX_KEY_LENGTH } from '../collections/safe-keys.ts';
 import { checkPropertyNames, PropertyNameTooLong } from '../collections/untrusted-json.ts';
-import { JsonText } from './json-text.ts';
+import { skeletonOf } from './json-skeleton.ts';
+import { type IsKept, JsonText, keepText } from './json-text.ts';
 
-/** Makes the JSON of record keys and values keep its text. */
-export type KeepText = (parsed: unknown, json: string) => unknown;
+/** Shorter texts are parsed quickly, whatever they contain. */
+const MIN_SCANNED_LENGTH = 128 * 1024;
+/** Limits outside of record data: 20 values and two names of its own for each of 10,000 records. */
+const MAX_VALUES = 200_000;
+const MAX_NAMES = 20_000;
+/** Above the default of `http.request.max.bytes`, the limits grow with the text. */
+const LENGTH_OF_LIMITS = 4 * 1024 * 1024;
 
 /** Properties whose strings are data, not names. */
 const DATA = new Set(['key', 'value', 'base64', 'json', 'data', 'schema', 'metadata', 'doc', 'expr']);
@@ -20,17 +26,28 @@ export class InvalidJsonRequest extends KafkaError {
   }
 }
 
-/** Throws `SyntaxError` if the text is not JSON, and `InvalidJsonRequest` for a name that is too long. */
-export function parseRequestJson(text: string, keep: KeepText = (parsed) => parsed): unknown {
+/** Throws `SyntaxError` if the text is not JSON, and `InvalidJsonRequest` if it exceeds a limit. */
+export function parseRequestJson(text: string, isKept?: IsKept): unknown {
   let hasLongValue: boolean;
   try {
     hasLongValue = checkPropertyNames(text);
   } catch (cause) {
     throw cause instanceof PropertyNameTooLong ? new InvalidJsonRequest(cause.message, { cause }) : cause;
   }
-  const parsed = keep(JSON.parse(text), text);
+  const parsed: unknown = JSON.parse(text.length < MIN_SCANNED_LENGTH ? text : checkedSkeleton(text, isKept));
+  if (isKept !== undefined) keepText(parsed, text, isKept);
   if (hasLongValue) checkNames(parsed);
   return parsed;
+}
+
+/** The text without its record data, if the rest is cheap to parse. */
+function checkedSkeleton(json: string, isKept: IsKept = () => false): string {
+  const scale = Math.ceil(json.length / LENGTH_OF_LIMITS);
+  const [maxValues, maxNames] = [scale * MAX_VALUES, scale * MAX_NAMES];
+  const { text, values, names } = skeletonOf(json, isKept, maxNames);
+  if (values <= maxValues && names <= maxNames) return text;
+  const excess = values > maxValues ? `${maxValues} values` : `${maxNames} different property names`;
+  throw new InvalidJsonRequest(`the JSON has more than ${excess} outside of record data; send smaller requests`);
 }
 
 /** No recursion, because JSON can be nested deeper than the stack. */

@@ -6,7 +6,8 @@ import { KafkaError } from '../../../protocol/errors.ts';
 import type { CompressionType } from '../../../protocol/records/compression.ts';
 import type { Message } from '../../client/messages.ts';
 import { Producer } from '../../client/producer.ts';
-import { keepJsonValues } from '../../http/json-values.ts';
+import { keepText } from '../../http/json-text.ts';
+import { isJsonValue } from '../../http/json-values.ts';
 import { type JsonRecord, toMessage } from '../../http/messages.ts';
 import { bytes as bytesSchema, headers as headersSchema } from '../../http/open-api/schemas.ts';
 import { unescaped } from './message-format.ts';
@@ -127,7 +128,7 @@ function parseJson(line: Buffer, where: string): JsonLine {
   let value: unknown;
   try {
     const text = line.toString();
-    value = keepJsonValues(JSON.parse(text), text);
+    value = keepText(JSON.parse(text), text, isJsonValue);
   } catch (cause) {
     throw new UsageError(`${where} is not JSON: ${cause instanceof Error ? cause.message : cause}`, { cause });
   }

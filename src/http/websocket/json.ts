@@ -1,7 +1,7 @@
 /** The JSON sub-protocol, which is the default: one object in each frame. */
 
 import { KafkaError, toKafkaError } from '../../../protocol/errors.ts';
-import { keepJsonValues, type ValueFormat } from '../json-values.ts';
+import { isJsonValue, type ValueFormat } from '../json-values.ts';
 import { converted, messageText } from '../message-texts.ts';
 import { type JsonRecord, toJsonOutcome, toMessage } from '../messages.ts';
 import { formatOffsets, parseOffsets } from '../offset-vector.ts';
@@ -86,7 +86,7 @@ export function frameReader<T>(schema: object): (data: Buffer, isBinary: boolean
     if (isBinary) throw new KafkaError('INVALID_REQUEST', 'a frame is JSON text, not binary');
     let frame: unknown;
     try {
-      frame = parseRequestJson(data.toString(), keepJsonValues);
+      frame = parseRequestJson(data.toString(), isJsonValue);
     } catch (cause) {
       if (cause instanceof InvalidJsonRequest) throw cause;
       throw new KafkaError('INVALID_REQUEST', 'a frame is not JSON', { cause });

@@ -2,7 +2,7 @@
 
 import { isUtf8 } from 'node:buffer';
 import type { ConsumedMessage } from '../../../client/messages.ts';
-import { keepText, stringify } from '../../json-text.ts';
+import { type IsKept, stringify } from '../../json-text.ts';
 import { type JsonValue, shownJson } from '../../json-values.ts';
 import { conversion } from '../../message-texts.ts';
 import { RestError } from '../rest-error.ts';
@@ -35,10 +35,8 @@ export function contentTypeOf(format: Format): string {
   return `application/vnd.kafka.${format}.v2+json`;
 }
 
-/** Makes the keys and values of a parsed produce request keep their JSON text. */
-export function keepRecordText(parsed: unknown, json: string): unknown {
-  return keepText(parsed, json, ([list, , part]) => list === 'records' && (part === 'key' || part === 'value'));
-}
+/** The keys and values of a produce request keep their JSON text. */
+export const isRecordData: IsKept = ([list, , part]) => list === 'records' && (part === 'key' || part === 'value');
 
 /** A key or value in the form of Samsa's API. */
 export function toJsonValue(value: unknown, format: Format, what: string): JsonValue {

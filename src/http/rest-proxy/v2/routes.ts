@@ -9,7 +9,7 @@ import { InvalidJsonRequest, parseRequestJson } from '../../request-json.ts';
 import { answerFailures, RestError } from '../rest-error.ts';
 import { ConsumerInstances } from './consumer-instances.ts';
 import { consumerRoutes } from './consumers.ts';
-import { keepRecordText, V2_TYPE } from './formats.ts';
+import { isRecordData, V2_TYPE } from './formats.ts';
 import { RestCode, restError } from './rest-error.ts';
 import { topicRoutes } from './topics.ts';
 
@@ -29,12 +29,12 @@ export async function restV2Routes(app: FastifyInstance, context: HttpContext): 
   app.addHook('onClose', closeAll);
   context.onReset(() => instances.abandonAll());
   await app.register(async (v2) => {
-    v2.addContentTypeParser('application/json', { parseAs: 'buffer' }, jsonParser(keepRecordText));
+    v2.addContentTypeParser('application/json', { parseAs: 'buffer' }, jsonParser(isRecordData));
     v2.addContentTypeParser<Buffer>(/^application\/vnd\.kafka/, { parseAs: 'buffer' }, (_request, bytes, done) => {
       if (!isUtf8(bytes)) return done(new RestError(RestCode.UNPROCESSABLE, 'the body is not UTF-8'));
       const text = bytes.toString();
       try {
-        done(null, text === '' ? undefined : parseRequestJson(text, keepRecordText));
+        done(null, text === '' ? undefined : parseRequestJson(text, isRecordData));
       } catch (cause) {
         const why = cause instanceof InvalidJsonRequest ? cause.message : 'the body is not JSON';
         done(new RestError(RestCode.UNPROCESSABLE, why, { cause }));

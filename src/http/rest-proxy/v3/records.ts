@@ -8,7 +8,7 @@ import type { LocalClient } from '../../../client/local/local-client.ts';
 import type { Login } from '../../../security/sasl/mechanism.ts';
 import type { HttpContext } from '../../context.ts';
 import { jsonParser } from '../../json-bodies.ts';
-import { keepText } from '../../json-text.ts';
+import type { JsonPath } from '../../json-text.ts';
 import type { JsonValue } from '../../json-values.ts';
 import { toMessage } from '../../messages.ts';
 import type { FromSchema } from '../../open-api/from-schema.ts';
@@ -69,7 +69,7 @@ interface Target {
 }
 
 export async function recordRoutes(app: FastifyInstance, context: HttpContext): Promise<void> {
-  app.addContentTypeParser('application/json', { parseAs: 'buffer' }, jsonParser(keepDataText));
+  app.addContentTypeParser('application/json', { parseAs: 'buffer' }, jsonParser(isRecordData));
   app.post<{ Params: TopicParams; Body: Json | undefined }>(`${RECORDS}::batch`, async (request, reply) => {
     const { client, clusterId } = await Scope.of(context, request);
     const target = { client, clusterId, topic: request.params.topic };
@@ -116,9 +116,9 @@ export async function recordRoutes(app: FastifyInstance, context: HttpContext): 
   });
 }
 
-/** Makes the keys and values of a parsed record or batch keep their JSON text. */
-function keepDataText(body: unknown, json: string): unknown {
-  return keepText(body, json, (path) => path.at(-1) === 'data' && (path.at(-2) === 'key' || path.at(-2) === 'value'));
+/** The keys and values of a record or batch keep their JSON text. */
+function isRecordData(path: JsonPath): boolean {
+  return path.at(-1) === 'data' && (path.at(-2) === 'key' || path.at(-2) === 'value');
 }
 
 /** Yields a report for each record, in order. Records that arrive together are produced together. */
@@ -145,7 +145,7 @@ async function* reportsOf(
         target,
         stream.push(chunk).map((text) => {
           try {
-            return parsed(parseRequestJson(text, keepDataText));
+            return parsed(parseRequestJson(text, isRecordData));
           } catch (failure) {
             return failure instanceof SyntaxError
               ? badRequest(`a record is not JSON: ${failure.message}`)

@@ -1,0 +1,105 @@
+/**
+ * Validates JSON without building its values. `JSON.parse` cannot pause, and blocks the event loop for half a second on 4 MB of
+ * tiny values. Most large bodies consist of record data, which is kept as text and so need not be parsed at all.
+ */
+import { Char, type IsKept, MAX_PATH_LENGTH } from './json-text.ts';
+
+const SCALAR = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?|true|false|null/y;
+const ESCAPE = /\\(?:["\\/bfnrt]|u[\da-fA-F]{4})/y;
+
+export interface Skeleton {
+  /** The JSON with `0` in place of the kept objects and arrays. */
+  readonly text: string;
+  /** The number of values in `text`. */
+  readonly values: number;
+  /** The number of different property names in `text`, counted up to one more than `maxNames`. */
+  readonly names: number;
+}
+
+/** Throws `SyntaxError` exactly if `JSON.parse` does. */
+export function skeletonOf(json: string, isKept: IsKept, maxNames: number): Skeleton {
+  /** The closing character of each open object or array. */
+  const closers = new Uint8Array(json.length);
+  /** Ends at a kept value. */
+  const path: (string | number)[] = [];
+  const names = new Set<string>();
+  const parts: string[] = [];
+  let [depth, values, copied] = [0, 0, 0];
+  /** The depth of the kept value that is being skipped, or -1. */
+  let keptDepth = -1;
+
+  const afterName = (start: number): number => {
+    const end = afterString(json, start);
+    if (keptDepth < 0) {
+      const raw = json.slice(start + 1, end - 1);
+      if (names.size <= maxNames) names.add(raw);
+      path[depth - 1] = raw.includes('\\') ? String(JSON.parse(`"${raw}"`)) : raw;
+    }
+    return afterSpace(json, after(json, afterSpace(json, end), Char.COLON));
+  };
+
+  for (let at = afterSpace(json, 0); ; ) {
+    const char = json.charCodeAt(at);
+    if (keptDepth < 0) values++;
+    if (char === Char.BRACE || char === Char.BRACKET) {
+      if (keptDepth < 0 && depth <= MAX_PATH_LENGTH && isKept(path)) {
+        keptDepth = depth;
+        parts.push(json.slice(copied, at));
+      }
+      if (keptDepth < 0) path.push(0);
+      const closer = char === Char.BRACE ? Char.END_BRACE : Char.END_BRACKET;
+      closers[depth++] = closer;
+      at = afterSpace(json, at + 1);
+      if (json.charCodeAt(at) !== closer) {
+        if (char === Char.BRACE) at = afterName(at);
+        continue;
+      }
+    } else at = afterSpace(json, char === Char.QUOTE ? afterString(json, at) : afterMatch(json, at, SCALAR));
+
+    while (depth > 0 && json.charCodeAt(at) !== Char.COMMA) {
+      at = after(json, at, closers[--depth]!);
+      if (keptDepth < 0) path.pop();
+      else if (depth === keptDepth) [keptDepth, copied] = [-1, at];
+      at = afterSpace(json, at);
+    }
+    if (depth === 0) {
+      if (at < json.length) throw unexpected(at);
+      return { text: [...parts, json.slice(copied)].join('0'), values, names: names.size };
+    }
+    at = afterSpace(json, at + 1);
+    if (closers[depth - 1] === Char.END_BRACE) at = afterName(at);
+    else if (keptDepth < 0) path[depth - 1] = Number(path[depth - 1]) + 1;
+  }
+}
+
+function afterString(json: string, start: number): number {
+  for (let at = after(json, start, Char.QUOTE); at < json.length; ) {
+    const char = json.charCodeAt(at);
+    if (char === Char.QUOTE) return at + 1;
+    if (char < Char.SPACE) throw unexpected(at);
+    at = char === Char.BACKSLASH ? afterMatch(json, at, ESCAPE) : at + 1;
+  }
+  throw unexpected(json.length);
+}
+
+function afterSpace(json: string, start: number): number {
+  for (let at = start; ; at++) {
+    const char = json.charCodeAt(at);
+    if (char !== Char.SPACE && char !== Char.LINE_FEED && char !== Char.RETURN && char !== Char.TAB) return at;
+  }
+}
+
+function after(json: string, at: number, char: number): number {
+  if (json.charCodeAt(at) !== char) throw unexpected(at);
+  return at + 1;
+}
+
+function afterMatch(json: string, at: number, sticky: RegExp): number {
+  sticky.lastIndex = at;
+  if (!sticky.test(json)) throw unexpected(at);
+  return sticky.lastIndex;
+}
+
+function unexpected(position: number): SyntaxError {
+  return new SyntaxError(`invalid JSON at position ${position}`);
+}
