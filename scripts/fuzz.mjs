@@ -30,7 +30,7 @@ async function campaign() {
     const installed = Object.keys(packages).filter(
       (path) => path && !packages[path].dev && existsSync(join(root, path)),
     );
-    for (const path of ['dist', 'package.json', ...installed]) {
+    for (const path of ['dist', 'package.json', 'test/fuzz/broker/collision-watch.mjs', ...installed]) {
       cpSync(join(root, path), join(copy, path), { recursive: true });
     }
     const { build } = await import('esbuild');

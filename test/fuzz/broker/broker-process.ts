@@ -6,6 +6,7 @@ import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
+import { pathToFileURL } from 'node:url';
 import * as api from '../../support/apis.ts';
 import { authority } from '../../support/certificates.ts';
 import { AUDIENCE, ISSUER, signingKey } from '../../support/identity-provider.ts';
@@ -15,6 +16,7 @@ import { inTime, PROGRAMMING_ERROR } from '../support.ts';
 /** The limit of the process's resident memory. docs/security.md explains it. */
 export const MEMORY_LIMIT_MIB = 1024;
 export const PASSWORD = 'secret';
+const COLLISION_WATCH = 'test/fuzz/broker/collision-watch.mjs';
 
 const SETTINGS = {
   listeners: 'PLAINTEXT://127.0.0.1:0,SASL_PLAINTEXT://127.0.0.1:0,SSL://127.0.0.1:0',
@@ -64,7 +66,7 @@ export class BrokerProcess {
   #child: ChildProcess | undefined;
   #closed: Promise<unknown> = Promise.resolve();
 
-  /** @param build the directory with `dist/` */
+  /** @param build the directory with `dist/` and `COLLISION_WATCH` */
   constructor(build: string) {
     this.#build = build;
     const { kid, publicKey } = this.key;
@@ -92,7 +94,10 @@ export class BrokerProcess {
       'sasl.oauthbearer.jwks.endpoint.url': `file://${join(this.#home, 'keys.json')}`,
     }).flatMap((pair) => ['--set', pair.join('=')]);
     const main = join(this.#build, 'dist/cli/main.js');
-    const child = spawn(process.execPath, [main, 'start', ...settings], { stdio: ['ignore', 'pipe', 'pipe'] });
+    const watch = pathToFileURL(join(this.#build, COLLISION_WATCH)).href;
+    const child = spawn(process.execPath, ['--import', watch, main, 'start', ...settings], {
+      stdio: ['ignore', 'pipe', 'pipe'],
+    });
     this.#child = child;
     this.#closed = once(child, 'close');
     child.stderr.on('data', (text) => this.#problems.push(`the broker wrote to stderr: ${text}`));

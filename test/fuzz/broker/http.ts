@@ -1,10 +1,12 @@
 /** HTTP and WebSockets: the conversations of `corpus/http.ts`, written to a socket so that any byte can be wrong. */
 import { connect } from 'node:net';
 import * as api from '../../support/apis.ts';
+import { SCHEMAS } from '../corpus/hostile.ts';
 import { CONVERSATIONS, HEADERS, SOCKETS } from '../corpus/http.ts';
 import { NUMBERS, STRINGS } from '../corpus/values.ts';
 import { damagedJson } from '../json.ts';
 import { type FuzzRandom, inTime } from '../support.ts';
+import { FUZZ_SIZES, jsonVariants } from '../variants.ts';
 import type { BrokerProcess } from './broker-process.ts';
 import { withScene } from './requests.ts';
 
@@ -54,11 +56,16 @@ async function call(broker: BrokerProcess, request: Buffer, then?: Buffer): Prom
   return answer;
 }
 
+/** Returns a function that fills in the placeholders of the corpus. */
+async function namesOf(broker: BrokerProcess, name: string): Promise<(text: string) => string> {
+  const client = await broker.connect();
+  const { clusterId } = await client.request(api.metadata, 12, { topics: [] }).finally(() => client.close());
+  return (text) => text.replaceAll('NAME', name).replace('CLUSTER', clusterId!);
+}
+
 export const http = (broker: BrokerProcess, random: FuzzRandom): Promise<void> =>
   withScene(broker, random, async ({ name }) => {
-    const client = await broker.connect();
-    const { clusterId } = await client.request(api.metadata, 12, { topics: [] }).finally(() => client.close());
-    const named = (text: string) => text.replaceAll('NAME', name).replace('CLUSTER', clusterId!);
+    const named = await namesOf(broker, name);
     const { type, calls } = random.one(CONVERSATIONS);
     for (const [line, value] of calls) {
       const [method, path] = named(line).split(' ') as [string, string];
@@ -80,6 +87,29 @@ export const http = (broker: BrokerProcess, random: FuzzRandom): Promise<void> =
       await broker.exchange('http', request);
       await call(broker, valid);
     }
+  });
+
+/** A conversation in which a hostile variant precedes each body, and then a hostile schema with its value. */
+export const hostileBodies = (broker: BrokerProcess, random: FuzzRandom): Promise<void> =>
+  withScene(broker, random, async ({ name }) => {
+    const named = await namesOf(broker, name);
+    const send = (line: string, body = '', type = 'application/json') =>
+      call(broker, requestOf(named(line), body === '' ? {} : { 'content-type': type }, Buffer.from(named(body))));
+    const { type, calls } = random.one(CONVERSATIONS);
+    for (const [line, value] of calls) {
+      const hostile = value === undefined ? [] : random.one(jsonVariants(value, value, FUZZ_SIZES)).bodies();
+      for (const body of [...hostile, JSON.stringify(value)])
+        await send(line, body, line.includes('/v3') ? undefined : type);
+    }
+    const { value, records = 1, ...schema } = random.one(Object.values(SCHEMAS))();
+    const valueSchema = { subject: 'NAME-c', version: 1 };
+    await send('POST /subjects/NAME-c/versions', JSON.stringify(schema));
+    await send(
+      'POST /produce',
+      JSON.stringify({ topic: 'NAME', records: Array(records).fill({ value: { json: value } }), valueSchema }),
+    );
+    await send('DELETE /subjects/NAME-c');
+    await send('DELETE /subjects/NAME-c?permanent=true');
   });
 
 /** A frame of RFC 6455 with a mask of zeros. `first` has the flags and the opcode. */

@@ -11,6 +11,7 @@ import { bodyOf, type Known, type Values } from '../bodies.ts';
 import { fitting, fittingOfApi, HARMLESS_BY_API, type Scene, THEMES, WAITS } from '../corpus/requests.ts';
 import { HIGHEST_INT64, LOWEST_INT64, STRINGS } from '../corpus/values.ts';
 import { type FuzzRandom, inTime } from '../support.ts';
+import { FUZZ_SIZES, requestVariants } from '../variants.ts';
 import type { BrokerProcess } from './broker-process.ts';
 
 const FRAMES_A_ROUND = 800;
@@ -231,6 +232,26 @@ const ofLogs = (random: FuzzRandom) => () => random.one([0, 0, 0, 0, 0, 0, 0, 0,
 export const requests = roundOf(ofTheme, (random, batch) => (random.oneIn(10) ? damagedBatch(random, batch) : batch));
 export const batches = roundOf(ofLogs, damagedBatch);
 export const compressed = roundOf(ofLogs, compressedBatch);
+
+/** Each API once, with one of its fields made long, numerous or expanding (`variants.ts`). */
+export const hostileFields = (broker: BrokerProcess, random: FuzzRandom): Promise<void> =>
+  withScene(broker, random, async (scene) => {
+    for (const key of KEYS) {
+      const { request } = byKey.get(key)!;
+      const { version, variants } = requestVariants(request, scene, FUZZ_SIZES);
+      if (variants.length === 0) continue;
+      const { name, bodies } = random.one(variants);
+      const header = { apiVersion: version, correlationId: 1, clientId: 'fuzz' };
+      const client = await broker.connect();
+      for (const body of bodies()) {
+        broker.count('frames');
+        // The broker may refuse such a request by closing the connection.
+        const response = client.sendFrame(encodeRequest(request, header, Object(body))).catch(() => {});
+        await inTime(`${request.name} with ${name}`, Promise.race([response, client.closed]));
+      }
+      client.close();
+    }
+  });
 
 /** Bytes without regard to their structure, on all listeners: noise, and frames with random damage. */
 export const blind = (broker: BrokerProcess, random: FuzzRandom): Promise<void> =>

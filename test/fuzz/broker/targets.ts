@@ -1,13 +1,21 @@
 import type { FuzzRandom } from '../support.ts';
 import type { BrokerProcess } from './broker-process.ts';
-import { http, websocket } from './http.ts';
+import { hostileBodies, http, websocket } from './http.ts';
 import { sasl, tls } from './logins.ts';
-import { batches, blind, compressed, requests } from './requests.ts';
+import { batches, blind, compressed, hostileFields, requests } from './requests.ts';
 
 /** One round against a running broker. It rejects if an answer is wrong or missing. */
 export type Target = (broker: BrokerProcess, random: FuzzRandom) => Promise<void>;
 
-export const targets = { requests, batches, compressed, sasl, tls, http, websocket, blind } satisfies Record<
-  string,
-  Target
->;
+export const targets = {
+  requests,
+  batches,
+  compressed,
+  sasl,
+  tls,
+  http,
+  websocket,
+  hostileFields,
+  hostileBodies,
+  blind,
+} satisfies Record<string, Target>;

@@ -1,0 +1,28 @@
+/**
+ * Loaded into the broker. Reports on stderr a Map or Set that gets many keys which V8 hashes by their length alone. It counts
+ * keys and not time, so a few names reveal what would take thousands to notice. It does not see the properties of objects.
+ */
+const MAX_HASHED_LENGTH = 16_383;
+const MAX_COLLISIONS = 8;
+
+for (const [{ name, prototype }, method] of [
+  [Map, 'set'],
+  [Set, 'add'],
+]) {
+  const insert = prototype[method];
+  const reported = new WeakSet();
+  prototype[method] = function (key, value) {
+    insert.call(this, key, value);
+    if (typeof key !== 'string' || key.length <= MAX_HASHED_LENGTH || reported.has(this)) return this;
+    const colliding = [...prototype.keys.call(this)].filter(
+      (other) => typeof other === 'string' && other.length === key.length,
+    );
+    if (colliding.length > MAX_COLLISIONS) {
+      reported.add(this);
+      process.stderr.write(
+        `${new Error(`${colliding.length} keys of ${key.length} characters collide in a ${name}`).stack}\n`,
+      );
+    }
+    return this;
+  };
+}

@@ -1,0 +1,179 @@
+/** Turns a valid request body into hostile ones, one field at a time, so that the rest still passes validation. */
+
+import { buildBatch } from '../../protocol/records/builder.ts';
+import { type Fields, inVersions, type Message, versionRange } from '../../protocol/schema/table.ts';
+import { seededRandom } from '../../src/platform/random.ts';
+import { bodyOf, type Known, type Values } from './bodies.ts';
+import { COLLIDING_LENGTH, JSON_SHAPES, longName, MAX_HASHED_LENGTH, PATTERNS } from './corpus/hostile.ts';
+import { fitting, fittingOfApi, HARMLESS_BY_API, type Scene, WAITS } from './corpus/requests.ts';
+import { FuzzRandom } from './support.ts';
+
+export interface Sizes {
+  readonly longNames: number;
+  /** The most consecutive requests of a variant. */
+  readonly requests: number;
+  readonly entries: number;
+  readonly jsonBytes: number;
+}
+
+/** Enough names for `collision-watch.mjs`, and small enough for many rounds. */
+export const FUZZ_SIZES: Sizes = { longNames: 20, requests: 20, entries: 100, jsonBytes: 300_000 };
+
+export interface Variant<Body> {
+  readonly name: string;
+  /** More than one body means consecutive requests, whose effects accumulate. */
+  bodies(): Body[];
+}
+
+/** Property names, and 0 for the first element of an array. */
+type Path = readonly (string | 0)[];
+
+interface Site {
+  readonly path: Path;
+  readonly kind: 'string' | 'array' | 'object';
+}
+
+const PATTERN_FIELD = /regex|pattern$/i;
+/** Properties that take any JSON. */
+const FREE_FIELD = /value\.(json|data)$|^records\.0\.value$/;
+/** Just below the limit of most names, so these reach the handlers. */
+const LEGAL_LENGTH = 4000;
+const PLACEHOLDER = '<placeholder>';
+
+const FIXED_BY_API: Readonly<Record<string, Values>> = {
+  // Members choose their own ID.
+  ConsumerGroupHeartbeatRequest: { memberId: ['member'] },
+  // Creating thousands of topics takes most of a minute. The suite `partitions` measures that.
+  CreateTopicsRequest: { validateOnly: [true] },
+  DeleteTopicsRequest: { topicId: ['AAAAAAAAAAAAAAAAAAAAAA'] },
+  CreateAclsRequest: { resourcePatternType: [3] },
+};
+
+/** Always makes the first choice, which in the corpus is a valid one. */
+class FirstChoice extends FuzzRandom {
+  override below(): number {
+    return 0;
+  }
+
+  override oneIn(): boolean {
+    return false;
+  }
+}
+
+/** The variants of a Kafka request in its latest stable version. */
+export function requestVariants(request: Message, scene: Scene, sizes: Sizes) {
+  const { low, high } = versionRange(request.versions);
+  const version = request.latestVersionUnstable ? Math.max(low, high - 1) : high;
+  const key = request.apiKey!;
+  const records = [buildBatch([{ timestamp: Date.now(), key: null, value: Buffer.from('v') }])];
+  const byName: Values = { ...fitting(scene, () => known), ...fittingOfApi(key, scene, true), records };
+  const fixed = { ...FIXED_BY_API[request.name], ...WAITS, ...HARMLESS_BY_API[key] };
+  const known: Known = { byName, fixed, oddness: 1, numbers: [0], strings: [scene.name], uuids: scene.topicIds };
+  const random = new FirstChoice(seededRandom(1));
+  const valid = bodyOf(random, request.fields, version, known);
+  const present = Object.entries(byName).filter(([, [first]]) => first !== null && Object(first).length !== 0);
+  const complete = bodyOf(random, request.fields, version, { ...known, byName: Object.fromEntries(present) });
+  const sites = sitesOfFields(request.fields, version, []);
+  return { version, valid, variants: sites.flatMap((site) => variantsAt(site, valid, complete, sizes)) };
+}
+
+/** @param complete like `valid`, but with all optional properties */
+export function jsonVariants(valid: unknown, complete: unknown, sizes: Sizes): Variant<string>[] {
+  return sitesOfValue(complete, []).flatMap((site) => {
+    const { path } = site;
+    const isFree = FREE_FIELD.test(path.join('.'));
+    const shapes = Object.entries(JSON_SHAPES).filter(
+      ([name]) => isFree || (path.length === 0 && name === 'long keys'),
+    );
+    const template = JSON.stringify(replaced(valid, complete, path, () => PLACEHOLDER));
+    return [
+      ...variantsAt(site, valid, complete, sizes).map(({ name, bodies }) => ({
+        name,
+        bodies: () => bodies().map((body) => JSON.stringify(body)),
+      })),
+      ...shapes.map(([name, shape]) => ({
+        name: `${name} in ${nameOf(path)}`,
+        bodies: () => [template.replace(`"${PLACEHOLDER}"`, () => shape(sizes.jsonBytes))],
+      })),
+    ];
+  });
+}
+
+function sitesOfFields(fields: Fields, version: number, parent: Path): Site[] {
+  return Object.entries(fields).flatMap(([name, { kind, versions, element, fields: inner }]): Site[] => {
+    const path = [...parent, name];
+    if (!inVersions(versions, version)) return [];
+    if (kind === 'string') return [{ path, kind }];
+    if (kind === 'struct') return sitesOfFields(inner!, version, path);
+    if (kind !== 'array') return [];
+    if (typeof element === 'object') return [{ path, kind }, ...sitesOfFields(element, version, [...path, 0])];
+    return [{ path, kind }, ...(element === 'string' ? [{ path: [...path, 0], kind: element } as const] : [])];
+  });
+}
+
+function sitesOfValue(value: unknown, path: Path): Site[] {
+  if (typeof value === 'string') return [{ path, kind: 'string' }];
+  if (typeof value !== 'object' || value === null) return [];
+  if (Array.isArray(value)) {
+    return value.length === 0 ? [] : [{ path, kind: 'array' }, ...sitesOfValue(value[0], [...path, 0])];
+  }
+  const inner = Object.entries(value).flatMap(([name, each]) => sitesOfValue(each, [...path, name]));
+  return [{ path, kind: 'object' }, ...inner];
+}
+
+function variantsAt({ path, kind }: Site, valid: unknown, complete: unknown, sizes: Sizes): Variant<unknown>[] {
+  const variant = (what: string, bodies: () => unknown[]) => ({ name: `${what} in ${nameOf(path)}`, bodies });
+  const withValue = (at: Path, change: Change) => replaced(valid, complete, at, change);
+  const times = <T>(length: number, make: (index: number) => T) => Array.from({ length }, (_, i) => make(i));
+  if (kind === 'object') return [];
+  if (kind === 'array') {
+    const many = (count: number, make: (first: unknown, index: number) => unknown) => () => [
+      withValue(path, (list, full) => times(count, (i) => make(Object(list)[0] ?? Object(full)[0], i))),
+    ];
+    return [
+      variant('many entries', many(sizes.entries, distinct)),
+      variant(
+        'repeated entries',
+        many(sizes.entries / 10, (first) => first),
+      ),
+    ];
+  }
+  // Within an array, one request has all names. Otherwise each has its own request.
+  const array = path.lastIndexOf(0);
+  const names = (count: number, length: number) => () => {
+    if (array < 0) return times(Math.min(count, sizes.requests), (i) => withValue(path, () => longName(i, length)));
+    const entries: Change = (list, full) =>
+      times(count, (i) => replaced(Object(list)[0], Object(full)[0], path.slice(array + 1), () => longName(i, length)));
+    return [withValue(path.slice(0, array), entries)];
+  };
+  const patterns = path.some((part) => PATTERN_FIELD.test(String(part))) ? Object.entries(PATTERNS) : [];
+  return [
+    variant('colliding names', names(sizes.longNames, COLLIDING_LENGTH)),
+    variant('long names', names(sizes.longNames / 10, MAX_HASHED_LENGTH - 3)),
+    variant('legal names', names(sizes.longNames / 2, LEGAL_LENGTH)),
+    ...patterns.map(([name, pattern]) => variant(name, () => [withValue(path, () => pattern)])),
+  ];
+}
+
+type Change = (valid: unknown, complete: unknown) => unknown;
+
+/** Copies `valid` with another value at `path`. What it lacks on the way there is taken from `complete`. */
+function replaced(valid: unknown, complete: unknown, [first, ...rest]: Path, change: Change): unknown {
+  if (first === undefined) return change(valid, complete);
+  const parent = Object(typeof valid === 'object' && valid !== null ? valid : complete);
+  const child = replaced(parent[first], Object(complete)[first], rest, change);
+  return first === 0 ? [child] : { ...parent, [first]: child };
+}
+
+/** Varies an entry by its first string, or else by its first number. */
+function distinct(entry: unknown, index: number): unknown {
+  if (typeof entry === 'number') return index;
+  // Keeps the form of a UUID.
+  if (typeof entry === 'string') return entry.length === 22 ? `${index}A`.padEnd(22, 'A') : `${entry}${index}`;
+  const fields = Object.entries(Object(entry));
+  const [name, value] =
+    fields.find(([, each]) => typeof each === 'string') ?? fields.find(([, each]) => typeof each === 'number') ?? [];
+  return name === undefined ? entry : { ...Object(entry), [name]: distinct(value, index) };
+}
+
+const nameOf = (path: Path): string => path.filter((part) => part !== 0).join('.') || 'the body';
