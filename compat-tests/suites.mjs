@@ -286,6 +286,11 @@ export const suites = {
     programs: ['fairness/fairness.mjs'],
     isAlone: true,
   },
+  'hostile-input': {
+    does: 'long, many and expanding values in every API and HTTP route delay no other client; `-- WORD` chooses rows',
+    programs: ['hostile-input/hostile-input.mjs'],
+    isAlone: true,
+  },
   limits: {
     does: 'start time, memory and speed against the promised values, on a quiet machine',
     programs: ['limits.mjs'],

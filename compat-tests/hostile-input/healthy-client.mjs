@@ -1,0 +1,41 @@
+/** A process that produces and fetches without long pauses. At each message it reports its worst wait since the last one. */
+import { readFileSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { connectHealthyClient } from '../support/healthy-client.mjs';
+
+/** A stall is underestimated by at most this. */
+const pauseMs = 5;
+const [address, pid] = process.argv.slice(2);
+const nothing = { waitMs: 0, cpuMs: 0 };
+let worst = nothing;
+let isReportDue = false;
+
+const client = await connectHealthyClient(address, timed, { answerLimitMs: 60_000 });
+process.on('disconnect', () => process.exit());
+process.on('message', () => {
+  isReportDue = true;
+});
+process.send('ready');
+for (;;) {
+  await client.round().catch((error) => {
+    worst = { ...worst, error: `the healthy client failed: ${error.message}` };
+  });
+  if (isReportDue) {
+    process.send(worst);
+    [worst, isReportDue] = [nothing, false];
+  }
+  await sleep(pauseMs);
+}
+
+async function timed(work) {
+  const [startMs, startCpuMs] = [performance.now(), brokerCpuMs()];
+  await work();
+  const waitMs = performance.now() - startMs;
+  if (waitMs > worst.waitMs) worst = { ...worst, waitMs, cpuMs: brokerCpuMs() - startCpuMs };
+  return waitMs;
+}
+
+/** The CPU time of the broker's main thread. */
+function brokerCpuMs() {
+  return Number(readFileSync(`/proc/${pid}/task/${pid}/schedstat`, 'latin1').split(' ')[0]) / 1e6;
+}

@@ -1,0 +1,97 @@
+/**
+ * `npm run test:compat -- hostile-input`: attacks every Kafka API and HTTP route on loopback with long, many and expanding values, as
+ * a user without ACLs and as one with all rights. docs/hostile-input.md describes the attacks and the limits.
+ *
+ * Arguments: words that select rows by name; `--attack TEXT` selects attacks by name; `--table FILE`
+ * writes the table as Markdown; `--verbose` prints each attack.
+ * Linux, for /proc.
+ */
+import { writeFileSync } from 'node:fs';
+import { parseArgs } from 'node:util';
+import { ensureBuilt, ensureInstalled } from '../../scripts/bootstrap.mjs';
+import { importBundled } from '../support/bundle.mjs';
+
+const waitLimitMs = 250;
+/** The limit of the fuzzers, which docs/security.md explains. */
+const memoryLimitMib = 1024;
+/** Rows share a broker until it has this much memory, so a row's peak includes at most this from earlier rows. */
+const restartMib = 400;
+
+const { values: options, positionals: words } = parseArgs({
+  allowPositionals: true,
+  options: { attack: { type: 'string', default: '' }, table: { type: 'string' }, verbose: { type: 'boolean' } },
+});
+ensureInstalled();
+await ensureBuilt();
+// These import the build.
+const { startTarget, users } = await import('./target.mjs');
+const { kafkaRows } = await import('./kafka-rows.mjs');
+const { httpRows } = await import('./http-rows.mjs');
+const corpus = await importBundled('compat-tests/hostile-input/corpus.ts', 'hostile-input');
+
+const all = [...kafkaRows(corpus), ...(await httpRows(corpus))];
+const rows = all.filter(({ name }) => words.length === 0 || words.some((word) => name.includes(word)));
+if (rows.length === 0) throw new Error(`no API or route contains ${words.join(' or ')}`);
+const table = [
+  '| API or route | attacks | no ACLs: wait (CPU), ms | MiB | responses | all rights: wait (CPU), ms | MiB | responses |',
+  '| --- | --: | --: | --: | --- | --: | --: | --- |',
+];
+let failed = 0;
+let target;
+try {
+  for (const row of rows) {
+    const startMs = performance.now();
+    target ??= await startTarget();
+    const { count, results, faults, isBroken } = await run(row);
+    const cells = results.map(({ waitMs, cpuMs, peakMib, codes }) =>
+      [`${Math.round(waitMs)} (${Math.round(cpuMs)})`, Math.round(peakMib), [...codes].sort().join(', ')].join(' | '),
+    );
+    table.push(`| \`${row.name}\` | ${count} | ${cells.join(' | ')} |`);
+    const seconds = ((performance.now() - startMs) / 1000).toFixed(1);
+    console.log(
+      `${faults.length === 0 ? 'ok' : 'not ok'} ${row.name}: ${count} attacks in ${seconds} s | ${cells.join(' | ')}`,
+    );
+    for (const fault of faults) console.log(`#   ${fault}`);
+    if (faults.length > 0) failed += 1;
+    if (isBroken || target.residentMib() > restartMib) {
+      await target.stop();
+      target = undefined;
+    }
+  }
+} finally {
+  await target?.stop();
+}
+if (options.table !== undefined) writeFileSync(options.table, `${table.join('\n')}\n`);
+console.log(`# ${failed} of ${rows.length} rows failed`);
+process.exitCode = failed === 0 ? 0 : 1;
+
+async function run(row) {
+  const results = users.map(() => ({ waitMs: 0, cpuMs: 0, peakMib: 0, codes: new Set() }));
+  const faults = [];
+  let count = 0;
+  try {
+    await target.measure();
+    for await (const attack of row.attacks(target)) {
+      if (!attack.name.includes(options.attack)) continue;
+      count += 1;
+      for (const [index, user] of users.entries()) {
+        const startMs = performance.now();
+        const codes = new Set(
+          await attack.send(user).catch((cause) => Promise.reject(new Error(`${attack.name}: ${cause.message}`))),
+        );
+        const { waitMs, cpuMs, peakMib, error } = await target.measure();
+        const report = `${attack.name}, as ${user}: waited ${Math.round(waitMs)} ms (CPU ${Math.round(cpuMs)} ms), ${Math.round(peakMib)} MiB, ${[...codes]}`;
+        if (options.verbose) console.log(`# ${report}, in ${Math.round(performance.now() - startMs)} ms`);
+        if (error !== undefined) throw new Error(`${report}: ${error}`);
+        if (!(waitMs < waitLimitMs && peakMib <= memoryLimitMib)) faults.push(report);
+        const result = results[index];
+        if (waitMs > result.waitMs) Object.assign(result, { waitMs, cpuMs });
+        result.peakMib = Math.max(result.peakMib, peakMib);
+        for (const code of codes) result.codes.add(code);
+      }
+    }
+  } catch (error) {
+    return { count, results, faults: [...faults, String(error)], isBroken: true };
+  }
+  return { count, results, faults };
+}

@@ -1,0 +1,316 @@
+/** One row for each HTTP route that a running broker has. Valid requests come from the fuzz corpus and the OpenAPI document. */
+import { request as httpRequest } from 'node:http';
+import { WebSocket } from 'ws';
+import { until } from '../support/scenarios.mjs';
+import { password, startTarget, users } from './target.mjs';
+
+/** Bodies stay just below `http.request.max.bytes`, and arrays at `http.produce.max.records`. */
+const sizes = { longNames: 240, requests: 5, entries: 10_000, jsonBytes: 4_000_000 };
+/** Node allows 16 KiB for the head of a request, and the router 512 characters for a path parameter. */
+const queryLength = 15_000;
+const parameterLength = 500;
+const responseTimeoutMs = 60_000;
+const v2Type = 'application/vnd.kafka.json.v2+json';
+const registryPath = /^\/(subjects|schemas|compatibility|config|mode|contexts|v1)\b/;
+const registryQuery = ['subject', 'subjectPrefix', 'format'];
+const times = (length, make) => Array.from({ length }, (_, i) => make(i));
+
+/** Valid bodies that neither source has, by the end of their route. */
+const moreBodies = [
+  [/^POST \/v3.*configs::alter$/, { data: [{ name: 'log.retention.ms', value: '100000000', operation: 'SET' }] }],
+  [/^PUT \/v3.*:config$/, { value: '100000000' }],
+  [/^PATCH \/v3.*:topic$/, { partitions_count: 3 }],
+  [
+    /^POST \/v3.*acls$/,
+    {
+      ...{ resource_type: 'TOPIC', resource_name: 'NAME', pattern_type: 'LITERAL' },
+      ...{ principal: 'User:NAME', host: '*', operation: 'READ', permission: 'ALLOW' },
+    },
+  ],
+  [/^POST .*positions\/end$/, { partitions: [{ topic: 'NAME', partition: 0 }] }],
+  [/^POST .*subscription$/, { topic_pattern: 'NAME' }],
+  [/^POST \/compatibility.*versions$/, { schemaType: 'AVRO', schema: '"string"' }],
+  [/^PUT \/config$/, { compatibility: 'BACKWARD' }],
+  [/^PUT \/mode$/, { mode: 'READWRITE' }],
+];
+const parameters = {
+  id: 1,
+  broker: 1,
+  version: 1,
+  partition: 0,
+  instance: 'i',
+  cluster: 'CLUSTER',
+  queue: 'NAME-b',
+  config: 'retention.ms',
+};
+
+export async function httpRows(corpus) {
+  const { routes, openApi } = await discover();
+  return routes.map((route) => ({
+    name: `${route.method} ${route.url.replace('::', ':')}${route.type === v2Type ? ' (REST Proxy v2)' : ''}`,
+    async *attacks(target) {
+      const { name } = await target.newScene();
+      const named = (text) => text.replaceAll('NAME', name).replace('CLUSTER', target.clusterId);
+      const call = (user, method, path, body, headers) =>
+        send(target.url, user, method, named(path), body && named(body), { 'content-type': route.type, ...headers });
+      const operation = route.isOwn
+        ? openApi.paths[route.url.replace(/:(\w+)/g, '{$1}')]?.[route.method.toLowerCase()]
+        : undefined;
+      await prepare(route, call);
+      const socket = corpus.SOCKETS.find(({ path }) => matches(route, path));
+      if (route.url.endsWith('/ws')) yield* socketAttacks(route, socket, corpus, target.url, named);
+      else yield* attacksOf(route, operation, corpus, call);
+    },
+  }));
+}
+
+async function discover() {
+  const target = await startTarget({ nodeArgs: ['--import', new URL('route-watch.mjs', import.meta.url).href] });
+  try {
+    const routes = [];
+    let seen = 0;
+    // The REST Proxy and the schema registry add their routes at their first request.
+    for (const [first, last] of [
+      ['/health', '/consume'],
+      ['/brokers', '/v3/clusters'],
+      ['/subjects', '/subjects'],
+    ]) {
+      await send(target.url, users[1], 'GET', first);
+      await until(`the route ${last}`, () => target.log().includes(`route GET ${last}\n`));
+      const lines = [...target.log().matchAll(/^route (\S+) (\S+)$/gm)];
+      for (const [, method, url] of lines.slice(seen)) {
+        // Leaves out fallbacks for all methods, and the registry's aliases of its routes.
+        if (method.includes(',') || /.\/$|^\/contexts\/:context\/|^\*$/.test(url)) continue;
+        if (url === '/' && first !== '/health') continue;
+        const type = first === '/brokers' && !url.startsWith('/v3') ? v2Type : 'application/json';
+        routes.push({ method, url, type, isOwn: first === '/health' });
+      }
+      seen = lines.length;
+    }
+    const response = await fetch(`${target.url}/openapi.json`, { headers: { authorization: basic(users[1]) } });
+    const openApi = await response.json();
+    for (const path of Object.keys(openApi.paths)) {
+      if (!routes.some(({ url }) => url === path.replace(/\{(\w+)\}/g, ':$1'))) throw new Error(`no route for ${path}`);
+    }
+    return { routes, openApi };
+  } finally {
+    await target.stop();
+  }
+}
+
+/** Creates what the route refers to. */
+async function prepare({ url }, call) {
+  const post = (path, body, user = users[1], type = 'application/json') =>
+    call(user, 'POST', path, JSON.stringify(body), { 'content-type': type });
+  await post('/produce', { topic: 'NAME', partition: 0, key: 'k', value: 'a'.repeat(10_000) });
+  if (/group/.test(url)) await post('/groups/NAME/offsets', { to: 'earliest', topic: 'NAME' });
+  if (url.startsWith('/queues')) await post('/queues/NAME-b/settings', { startAt: 'earliest' });
+  if (registryPath.test(url)) await post('/subjects/NAME/versions', { schema: '"string"' });
+  if (!url.includes(':instance')) return;
+  for (const user of users) await post('/consumers/NAME', { name: 'i', format: 'json' }, user, v2Type);
+}
+
+function matches({ url }, path) {
+  return new RegExp(`^${url.replace(/(?<!:):\w+/g, '[^/?]+').replace('::', ':')}(\\?|$)`).test(path);
+}
+
+function pathOf({ url }, values = {}) {
+  return url.replace(/(?<!:):(\w+)/g, (_, name) => values[name] ?? parameters[name] ?? 'NAME').replace('::', ':');
+}
+
+/** Hostile paths and queries. `query` is valid, and `names` are all parameters that it may have. */
+function* hostilePaths(route, query, names, { longName, PATTERNS }) {
+  const withQuery = (values, more) => `${pathOf(route, values)}?${new URLSearchParams({ ...query, ...more })}`;
+  for (const [, name] of route.url.matchAll(/(?<!:):(\w+)/g)) {
+    yield [`long names in :${name}`, times(5, (i) => withQuery({ [name]: longName(i, parameterLength) }))];
+  }
+  for (const name of names) {
+    yield [`long names in ?${name}`, times(5, (i) => withQuery({}, { [name]: longName(i, queryLength) }))];
+  }
+  if (names.includes('search')) {
+    for (const [name, pattern] of Object.entries(PATTERNS)) {
+      yield [`${name} in ?search`, [withQuery({}, { search: `/${pattern}/` })]];
+    }
+    yield ['many terms in ?search', [withQuery({}, { search: times(1000, (i) => `-/a${i}/`).join(' ') })]];
+  }
+  yield ['many parameters', [withQuery({}, Object.fromEntries(times(2000, (i) => [`p${i}`, ''])))]];
+}
+
+async function* attacksOf(route, operation, corpus, call) {
+  const { method, url } = route;
+  const calls = corpus.CONVERSATIONS.flatMap(({ calls }) => calls).filter(
+    ([line]) => line.startsWith(`${method} `) && matches(route, line.split(' ')[1]),
+  );
+  const queries = calls.map(([line]) => Object.fromEntries(new URLSearchParams(line.split('?')[1])));
+  const documented = (where) =>
+    (operation?.parameters ?? []).filter((each) => each.in === where).map(({ name }) => name);
+  const names = new Set([
+    ...queries.flatMap(Object.keys),
+    ...documented('query'),
+    ...(registryPath.test(url) ? registryQuery : []),
+  ]);
+  const content = operation?.requestBody?.content['application/json'];
+  const known = [
+    ...calls.map(([, body]) => body),
+    ...moreBodies.filter(([end]) => end.test(`${method} ${url}`)).map(([, body]) => body),
+  ];
+  const bodies = known.filter((body) => body !== undefined);
+  if (bodies.length === 0 && content !== undefined)
+    bodies.push(JSON.parse(JSON.stringify(content.example ?? {}).replaceAll('"orders"', '"NAME"')));
+  const path = `${pathOf(route)}?${new URLSearchParams(queries[0])}`;
+  const valid = JSON.stringify(bodies[0]);
+  const attack = (name, requests) => ({
+    name,
+    async send(user) {
+      const codes = [];
+      for (const each of requests) codes.push(await call(user, method, ...each));
+      return codes;
+    },
+  });
+
+  const seen = new Set();
+  // An optional property may be invalid beside the others, so a body that already has it comes first.
+  const completed = bodies.map((body) => [body, { ...(content && instanceOf(content.schema)), ...body }]);
+  for (const [body, complete] of [...bodies.map((each) => [each, each]), ...completed]) {
+    for (const { name, bodies: make } of corpus.jsonVariants(body, complete, sizes)) {
+      if (seen.has(name)) continue;
+      seen.add(name);
+      yield attack(
+        name,
+        make().map((text) => [path, text]),
+      );
+    }
+  }
+  if (bodies.length > 0)
+    yield attack('many keys in the body', [[path, corpus.JSON_SHAPES['many keys'](sizes.jsonBytes)]]);
+  if (bodies.length === 0 && /^P/.test(method) && !url.endsWith('/receive')) {
+    throw new Error('no valid body is known: add one to test/fuzz/corpus/http.ts');
+  }
+  for (const header of documented('header')) {
+    yield attack(
+      `long names in ${header}`,
+      times(20, (i) => [path, valid, { [header]: corpus.longName(i, queryLength) }]),
+    );
+  }
+  for (const [name, makeSchema] of Object.entries(corpus.SCHEMAS)) {
+    const hasSchema = bodies.some((body) => 'schema' in body);
+    if (!hasSchema && url !== '/produce' && url !== '/consume') break;
+    const { value, records = 1, ...schema } = makeSchema();
+    const subject = `NAME-${name.replaceAll(' ', '-')}`;
+    const json = { 'content-type': 'application/json' };
+    const register = () => call(users[1], 'POST', `/subjects/${subject}/versions`, JSON.stringify(schema), json);
+    if (hasSchema) {
+      // Lookups and compatibility checks need a first version.
+      if (url !== '/subjects/:subject/versions') await register();
+      yield attack(name, [[`${pathOf(route, { subject })}?normalize=true`, JSON.stringify(schema)]]);
+    } else if ((await register()) === 200) {
+      const record = { value: { json: value } };
+      const destination = { topic: 'NAME', valueSchema: { subject, version: 1 } };
+      const produced = (count) => JSON.stringify({ ...destination, records: times(count, () => record) });
+      if (url === '/produce') yield attack(name, [[path, produced(records)]]);
+      else if ((await call(users[1], 'POST', '/produce', produced(1))) === 200) {
+        yield attack(name, [['/consume?topic=NAME&order=newest&max=1&decode=true']]);
+      }
+    }
+  }
+  if (url === '/consume') {
+    for (const [name, shape] of Object.entries(corpus.JSON_SHAPES)) {
+      await call(
+        users[1],
+        'POST',
+        '/produce',
+        JSON.stringify({ topic: 'NAME', partition: 1, value: shape(1_000_000) }),
+      );
+      yield attack(`${name} in a record`, [
+        ['/consume?topic=NAME&partition=1&order=newest&max=1&format=json&search=-a.b:c'],
+      ]);
+    }
+  }
+  for (const [name, paths] of hostilePaths(route, queries[0], [...names], corpus)) {
+    yield attack(
+      name,
+      paths.map((each) => [each, valid]),
+    );
+  }
+  yield attack('a valid request', [[path, valid]]);
+}
+
+function* socketAttacks(route, { path, json }, corpus, base, named) {
+  const attack = (name, paths, frames) => ({
+    name,
+    send: (user) => Promise.all(paths.map((each) => converse(base + named(each), user, frames))),
+  });
+  const query = Object.fromEntries(new URLSearchParams(path.split('?')[1]));
+  for (const [name, paths] of hostilePaths(route, query, [...Object.keys(query), 'group', 'key'], corpus)) {
+    yield attack(name, paths, []);
+  }
+  for (const frame of json) {
+    for (const { name, bodies } of corpus.jsonVariants(frame, frame, { ...sizes, jsonBytes: 1_000_000 })) {
+      yield attack(name, [path], bodies());
+    }
+  }
+  for (const [name, shape] of Object.entries(corpus.JSON_SHAPES)) {
+    yield attack(`${name} in a frame`, [path], [shape(sizes.jsonBytes)]);
+  }
+  yield attack(
+    'many frames',
+    [path],
+    times(sizes.entries, () => JSON.stringify(json[0])),
+  );
+}
+
+/** A value with all properties of a JSON Schema. */
+function instanceOf(schema) {
+  const [first = schema] = schema.anyOf ?? schema.oneOf ?? [];
+  if (first !== schema) return instanceOf(first);
+  if (schema.enum !== undefined) return schema.enum[0];
+  const [type] = [schema.type].flat();
+  if (type === 'array') return [instanceOf(schema.items)];
+  if (type !== 'object') return { string: 'NAME', boolean: true }[type] ?? schema.minimum ?? 1;
+  const properties = Object.entries(schema.properties ?? { name: { type: 'string' } });
+  return Object.fromEntries(properties.map(([name, each]) => [name, instanceOf(each)]));
+}
+
+const basic = (user) => `Basic ${btoa(`${user}:${password}`)}`;
+
+/** Resolves with the status, or with 'closed'. */
+function send(base, user, method, path, body, { 'content-type': type, ...more } = {}) {
+  const ofBody = body === undefined ? {} : { 'content-type': type, 'content-length': Buffer.byteLength(body) };
+  const headers = {
+    authorization: basic(user),
+    ...(type === v2Type && { accept: `${type}, application/vnd.kafka.v2+json` }),
+    ...ofBody,
+    ...more,
+  };
+  return new Promise((resolve, reject) => {
+    const request = httpRequest(base + path, { method, headers, timeout: responseTimeoutMs }, (response) => {
+      response.on('error', () => {}).on('close', () => resolve(response.statusCode));
+      if (response.headers['content-type']?.startsWith('text/event-stream')) response.destroy();
+      else response.resume();
+    });
+    request.on('timeout', () => {
+      reject(new Error(`no response within ${responseTimeoutMs} ms`));
+      request.destroy();
+    });
+    request.on('error', () => resolve('closed')).end(body);
+  });
+}
+
+/** Sends the frames and closes. Resolves with the status of a refused upgrade, or with the close code. */
+function converse(url, user, frames) {
+  const socket = new WebSocket(url, 'samsa.json.v1', {
+    headers: { authorization: basic(user) },
+    handshakeTimeout: responseTimeoutMs,
+  });
+  return new Promise((resolve) => {
+    socket.on('unexpected-response', (request, response) => {
+      resolve(response.statusCode);
+      request.destroy();
+    });
+    socket.on('open', () => {
+      for (const frame of frames) socket.send(frame);
+      socket.close(1000);
+    });
+    socket.on('error', () => {}).on('close', resolve);
+  });
+}

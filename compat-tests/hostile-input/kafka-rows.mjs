@@ -1,0 +1,146 @@
+/** One row for each Kafka API. The attacks follow from the schema of its request. */
+import { once } from 'node:events';
+import { connect } from 'node:net';
+import { apis, buildBatch, EncodeError, encodeWhole, errorName, messageNamed } from '../../dist/protocol/index.js';
+import { framed } from '../fairness/load.mjs';
+import { password } from './target.mjs';
+
+const sizes = { longNames: 600, requests: 200, entries: 20_000 };
+const responseTimeoutMs = 60_000;
+const times = (length, make) => Array.from({ length }, (_, i) => make(i));
+
+export function kafkaRows(corpus) {
+  return apis.map(({ request, response }) => {
+    const api = request.name.replace(/Request$/, '');
+    const listener = request.listeners.includes('broker') ? 'broker' : 'controller';
+    return {
+      name: api,
+      async *attacks(target) {
+        const scene = await target.newScene();
+        const { version, valid, variants } = corpus.requestVariants(request, scene, sizes);
+        const attack = (name, frames) => ({
+          name,
+          async send(user) {
+            const responses = await exchange(target.ports[listener], user, frames, api.startsWith('Sasl') && api);
+            // Decoding all of them would take most of the run.
+            const ends = responses.length > 2 ? [responses[0], responses.at(-1)] : responses;
+            const codes = ends.map((frame) => errorName(firstError(corpus.decodeResponse(response, version, frame))));
+            return responses.length < frames.length ? [...codes, 'closed'] : codes;
+          },
+        });
+        const clientIds = times(sizes.longNames / 20, (i) => framed(api, version, valid, corpus.longName(i)));
+        yield attack('colliding client IDs', clientIds);
+        for (const { name, bodies } of [...variants, ...(special[api]?.(valid, corpus) ?? [])]) {
+          try {
+            const frames = bodies().map((body) => framed(api, version, body));
+            yield attack(name, frames);
+          } catch (error) {
+            // An array of 8-bit numbers cannot have many different entries. It gets repeated ones.
+            if (!(error instanceof EncodeError && name.startsWith('many entries'))) throw error;
+          }
+        }
+      },
+    };
+  });
+}
+
+/** Attacks that a schema does not reveal: values inside bytes or configs, and state that is larger than its request. */
+const special = {
+  Metadata: (valid, { longName }) => [
+    {
+      name: '1,900 colliding names',
+      bodies: () => [{ ...valid, topics: times(1900, (i) => ({ name: longName(i) })) }],
+    },
+  ],
+  Produce: (valid, { longName }) => {
+    const headers = times(55, (i) => ({ key: longName(i), value: null }));
+    const partitionData = [{ index: 0, records: buildBatch([{ timestamp: 1, key: null, value: null, headers }]) }];
+    const body = { ...valid, topicData: [{ ...valid.topicData[0], partitionData }] };
+    return [{ name: 'colliding header names', bodies: () => times(10, () => body) }];
+  },
+  JoinGroup: (valid, { longName }) => {
+    const topics = times(sizes.longNames, longName);
+    const subscription = encodeWhole(messageNamed('ConsumerProtocolSubscription'), 0, { topics, userData: null });
+    const protocols = [{ name: 'range', metadata: Buffer.concat([Buffer.alloc(2), subscription]) }];
+    // A static member joins with its first request.
+    const body = { ...valid, groupId: `${valid.groupId}-static`, groupInstanceId: 'static', protocols };
+    return [{ name: 'colliding names in the subscription', bodies: () => [body] }];
+  },
+  IncrementalAlterConfigs: (_, { PATTERNS }) =>
+    Object.entries(PATTERNS).map(([name, pattern]) => {
+      const configs = [{ name: 'match', configOperation: 0, value: `client_id=${pattern}` }];
+      const resources = [{ resourceType: 16, resourceName: 'metrics', configs }];
+      return { name: `${name} in a client metrics subscription`, bodies: () => [{ resources }] };
+    }),
+  StreamsGroupHeartbeat: (valid) => {
+    const taskOffsets = times(45_000, (i) => ({ subtopologyId: i.toString(36), partition: 0, offset: 1 }));
+    // A group keeps offsets only once it exists.
+    const joins = times(45, (i) => ({ ...valid, groupId: `offsets-${i}` }));
+    const reports = joins.map((join) => ({ ...join, taskOffsets, taskEndOffsets: taskOffsets }));
+    return [{ name: '70 MB of task offsets', bodies: () => [...joins, ...reports] }];
+  },
+};
+
+function firstError(value) {
+  if (typeof value !== 'object' || value === null || Buffer.isBuffer(value)) return 0;
+  for (const [name, inner] of Object.entries(value)) {
+    const code = name.endsWith('rrorCode') ? inner : firstError(inner);
+    if (code !== 0) return code;
+  }
+  return 0;
+}
+
+/**
+ * Authenticates, pipelines the frames, and resolves with the responses that arrive before the broker closes the connection.
+ * @param stopBefore the step of the authentication that the frames replace, if any
+ */
+async function exchange(port, user, frames, stopBefore) {
+  const socket = connect(port, '127.0.0.1').on('error', () => {});
+  let isLate = false;
+  socket.setNoDelay().setTimeout(responseTimeoutMs, () => {
+    isLate = true;
+    socket.destroy();
+  });
+  await once(socket, 'connect');
+  const responses = framesOf(socket);
+  try {
+    for (const [api, version, body] of [
+      ['SaslHandshake', 1, { mechanism: 'PLAIN' }],
+      ['SaslAuthenticate', 2, { authBytes: Buffer.from(`\0${user}\0${password}`) }],
+    ]) {
+      if (api === stopBefore) break;
+      socket.write(framed(api, version, body));
+      const { value } = await responses.next();
+      // Both responses begin with their error code; the header of the second has one more byte.
+      if (value?.readInt16BE(3 + version) !== 0) throw new Error(`${api} failed for ${user}`);
+    }
+    for (const frame of frames) socket.write(frame);
+    const received = [];
+    for await (const frame of responses) if (received.push(frame) === frames.length) break;
+    if (isLate) throw new Error(`no response within ${responseTimeoutMs} ms`);
+    return received;
+  } finally {
+    socket.destroy();
+  }
+}
+
+async function* framesOf(socket) {
+  let [chunks, length, needed] = [[], 0, 4];
+  try {
+    for await (const chunk of socket) {
+      chunks.push(chunk);
+      length += chunk.length;
+      if (length < needed) continue;
+      let bytes = Buffer.concat(chunks);
+      for (;;) {
+        needed = bytes.length < 4 ? 4 : 4 + bytes.readInt32BE(0);
+        if (bytes.length < needed) break;
+        yield bytes.subarray(4, needed);
+        bytes = bytes.subarray(needed);
+      }
+      [chunks, length] = [[bytes], bytes.length];
+    }
+  } catch (error) {
+    if (!['ECONNRESET', 'EPIPE', 'ERR_STREAM_PREMATURE_CLOSE'].includes(error.code)) throw error;
+  }
+}
