@@ -172,6 +172,7 @@ export async function openNode(
     handler: (frame, connection, turn) =>
       (connection.isPrivileged ? controllerDispatcher : clientDispatcher).dispatch(frame, connection, turn),
     limits: netLimits(config),
+    maxDescriptors: fs.mostDescriptors,
     addressThrottleMs: (ip) => quotas.connectionThrottleMs(ip),
     logger: loggers.named('samsa.network'),
     whereHttpIs: whereHttpIs(config),

@@ -58,3 +58,61 @@ export class FairPool {
     this.take(client, -amount);
   }
 }
+
+/**
+ * A `FairPool` of bytes that are counted after they have arrived, and so cannot be refused. What a client holds beyond its share
+ * does not reduce the share of others, so the caller must limit that in another way.
+ */
+export class FairMemory {
+  readonly #pool: FairPool;
+  /** Bytes beyond the share, by client. Usually empty. */
+  readonly #excess = new Map<string, number>();
+  #heldBytes = 0;
+
+  constructor(limitBytes: number) {
+    this.#pool = new FairPool(limitBytes);
+  }
+
+  /** Including those beyond a share. */
+  get heldBytes(): number {
+    return this.#heldBytes;
+  }
+
+  /** The bytes with which `client` reaches its share. */
+  available(client: string): number {
+    const excessBytes = this.#excess.get(client);
+    if (excessBytes !== undefined) {
+      const movedBytes = Math.min(excessBytes, this.#headroom(client));
+      this.#pool.take(client, movedBytes);
+      this.#addExcess(client, -movedBytes);
+    }
+    return this.#headroom(client);
+  }
+
+  take(client: string, bytes: number): void {
+    if (bytes === 0) return;
+    this.#heldBytes += bytes;
+    const sharedBytes = Math.min(bytes, this.available(client));
+    this.#pool.take(client, sharedBytes);
+    if (sharedBytes < bytes) this.#addExcess(client, bytes - sharedBytes);
+  }
+
+  release(client: string, bytes: number): void {
+    if (bytes === 0) return;
+    this.#heldBytes -= bytes;
+    const excessBytes = Math.min(bytes, this.#excess.get(client) ?? 0);
+    if (excessBytes > 0) this.#addExcess(client, -excessBytes);
+    this.#pool.release(client, bytes - excessBytes);
+  }
+
+  /** Unlike `FairPool.available`, even the first take leaves room for others. */
+  #headroom(client: string): number {
+    return Math.floor((this.#pool.available(client) * SHARE_OF_FREE) / (SHARE_OF_FREE + 1));
+  }
+
+  #addExcess(client: string, bytes: number): void {
+    const excessBytes = (this.#excess.get(client) ?? 0) + bytes;
+    if (excessBytes > 0) this.#excess.set(client, excessBytes);
+    else this.#excess.delete(client);
+  }
+}

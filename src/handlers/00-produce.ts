@@ -16,7 +16,7 @@ import type { Partition } from '../replication/partition.ts';
 import { checkTopicAccess } from './access/access.ts';
 import type { BrokerContext } from './context.ts';
 import { CloseConnection, handler } from './handler.ts';
-import type { RequestContext } from './request-context.ts';
+import { poolClientOf, type RequestContext } from './request-context.ts';
 import { leaderHint, nodeEndpointsOf } from './shared/leader-hint.ts';
 import {
   checkTransaction,
@@ -200,6 +200,10 @@ class PartitionProduce implements AppendListener, UncommittedAppend {
     this.#produce = produce;
     this.#topic = topic;
     this.#index = index;
+  }
+
+  get client(): string {
+    return poolClientOf(this.#produce.context);
   }
 
   start(records: Buffer | null): void {

@@ -8,13 +8,14 @@ import type { Isolation } from '../log/log.ts';
 import { AclOperation } from '../metadata/image/acls.ts';
 import { closestReplica } from '../replication/closest-replica.ts';
 import { Fetch, type FetchReads } from '../replication/fetch.ts';
+import { FOLLOWERS } from '../replication/fetch-memory.ts';
 import type { FetchContext } from '../replication/fetch-session.ts';
 import type { Partition } from '../replication/partition.ts';
 import { type FetchPartition, failedRead, type PartitionRead } from '../replication/partition-read.ts';
 import { checkTopicAccess, mayActAsNode, topicForbidden } from './access/access.ts';
 import type { BrokerContext } from './context.ts';
 import { handler } from './handler.ts';
-import type { RequestContext } from './request-context.ts';
+import { poolClientOf, type RequestContext } from './request-context.ts';
 import { hasZstdBatch } from './shared/fetch-compatibility.ts';
 import { leaderHint, nodeEndpointsOf } from './shared/leader-hint.ts';
 
@@ -61,6 +62,8 @@ export const fetch = handler({
     const quota = replicaId >= 0 && context.quota !== null && mayActAsNode(broker, context) ? null : context.quota;
     const maxBytes = Math.min(request.maxBytes, config.fetchMaxBytes, quota?.maxFetchBytes ?? config.fetchMaxBytes);
     const options = {
+      // `find` refuses followers without permission before anything is read.
+      client: replicaId < 0 ? poolClientOf(context) : FOLLOWERS,
       maxWaitMs: replicaId < 0 ? Math.min(request.maxWaitMs, config.samsaFetchMaxWaitMs) : request.maxWaitMs,
       minBytes: quota === null ? request.minBytes : Math.min(request.minBytes, maxBytes),
       maxBytes,
@@ -111,8 +114,8 @@ function isolationOf(request: Request): Isolation {
   return request.isolationLevel === READ_COMMITTED ? 'lastStable' : 'highWatermark';
 }
 
-function sessionRequest(request: Request, { apiVersion }: RequestContext, broker: BrokerContext) {
-  const usesTopicIds = apiVersion >= FIRST_TOPIC_ID_VERSION;
+function sessionRequest(request: Request, context: RequestContext, broker: BrokerContext) {
+  const usesTopicIds = context.apiVersion >= FIRST_TOPIC_ID_VERSION;
   const nameOf = (topic: string, topicId: string): string | undefined =>
     usesTopicIds ? broker.image().topicsById.get(topicId)?.name : topic;
   const partitions: FetchPartition[] = [];
@@ -136,7 +139,7 @@ function sessionRequest(request: Request, { apiVersion }: RequestContext, broker
     sessionId: request.sessionId,
     sessionEpoch: request.sessionEpoch,
     usesTopicIds,
-    isFollower: replicaIdOf(request) >= 0,
+    owner: () => (replicaIdOf(request) >= 0 && mayActAsNode(broker, context) ? FOLLOWERS : poolClientOf(context)),
     partitions,
     forgotten: request.forgottenTopicsData.flatMap(({ topic, topicId, partitions }) =>
       partitions.map((partition) => ({ topic: nameOf(topic, topicId), topicId, partition })),

@@ -18,7 +18,7 @@ import {
 } from '../share/share-sessions.ts';
 import type { BrokerContext } from './context.ts';
 import { handler } from './handler.ts';
-import type { RequestContext } from './request-context.ts';
+import { poolClientOf, type RequestContext } from './request-context.ts';
 import { nodeEndpointsOf } from './shared/leader-hint.ts';
 import {
   type Acknowledged,
@@ -99,7 +99,7 @@ function sessionOf(
   { shares: { sessions } }: BrokerContext,
 ): ShareSession {
   if (epoch === OPENING_EPOCH) {
-    const opened = sessions.open(member, (callback) => context.onDisconnect(callback));
+    const opened = sessions.open(member, poolClientOf(context), (callback) => context.onDisconnect(callback));
     sessions.update(opened, requested, []);
     return opened;
   }
@@ -154,6 +154,7 @@ async function fetchAll(
   const shares = [...wanted.keys()];
   const first = shareSessionEpoch % shares.length;
   const options = {
+    client: session.client,
     memberId: session.memberId,
     maxRecords,
     batchSize,

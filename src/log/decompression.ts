@@ -75,9 +75,10 @@ export async function runElsewhere<Input extends WithRecords, Output>(
   input: Input,
   executor: Executor,
   signal?: AbortSignal,
+  client?: string,
 ): Promise<Output> {
   const run = (maxBytes: number, isLarge: boolean): Promise<Output | null> =>
-    executor.run(job, { input, maxBytes }, { signal, isLarge });
+    executor.run(job, { input, maxBytes }, { client, signal, isLarge });
   const output = (await run(SHARED_THREAD_BYTES, false)) ?? (await run(DEFAULT_MAX_DECOMPRESSED_BYTES, true));
   if (output !== null) return output;
   throw new KafkaError(

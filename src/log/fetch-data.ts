@@ -22,4 +22,6 @@ export interface ReadLimits {
   readonly isolation: Isolation;
   /** Whether the records may stay in their file, because the reader only sends them. */
   readonly mayStayInFile?: boolean;
+  /** Whose share of the remote reads it uses. */
+  readonly client?: string;
 }

@@ -221,7 +221,8 @@ export class Log {
       return;
     }
     const isOpen = this.#state.life === 'open';
-    const preparation = source.origin === 'replication' || !isOpen ? undefined : this.#prepare(records, source.origin);
+    const preparation =
+      source.origin === 'replication' || !isOpen ? undefined : this.#prepare(records, source.origin, listener);
     this.#enqueue({ records, source, preparation, listener });
   }
 
@@ -231,12 +232,12 @@ export class Log {
     else this.#queue.append(append, append.preparation?.done);
   }
 
-  #prepare(records: Buffer, origin: AppendOrigin): Preparation | undefined {
+  #prepare(records: Buffer, origin: AppendOrigin, sender: AppendListener): Preparation | undefined {
     const { config, name } = this.#state;
     const { executor, clock } = this.#options;
     if (executor === undefined || !mayNeedPreparation(records, config)) return undefined;
     const input = { records, origin, config, nowMs: clock.now(), name };
-    return Preparation.begin(input, { executor, signal: () => this.#state.closeSignal });
+    return Preparation.begin(input, { executor, sender, signal: () => this.#state.closeSignal });
   }
 
   // Reading

@@ -12,6 +12,8 @@ export interface ConnectionPorts {
   readonly handler: FrameHandler;
   readonly limits: NetLimits;
   readonly memory: RequestMemory;
+  /** For the listeners of brokers and controllers. */
+  readonly nodeMemory: RequestMemory;
   /** For clients that have not authenticated. */
   readonly unauthenticatedMemory: RequestMemory;
   readonly buffers: BufferPool;

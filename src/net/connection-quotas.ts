@@ -1,8 +1,9 @@
 /** Decides which new connections are served, and when. Corresponds to Kafka's `ConnectionQuotas` (KIP-402, KIP-612). */
+import { FairPool } from '../collections/fair-pool.ts';
 import { SampledRate, type Windows } from '../collections/sampled-rate.ts';
 import type { Clock, Timer } from '../platform/clock.ts';
-import type { ListenerConfig } from './connection.ts';
-import type { ConnectionLimits } from './limits.ts';
+import { isForNodes, type ListenerConfig } from './connection.ts';
+import { type ConnectionLimits, defaultNetLimits } from './limits.ts';
 
 /** A connection that the operating system has accepted, and that is not read yet. */
 export interface NewConnection {
@@ -20,28 +21,35 @@ export interface ConnectionQuotasOptions {
   readonly clock: Clock;
   /** Counts a connection of the address. Returns how long to hold it before it is closed, or 0 to let it in. */
   readonly addressThrottleMs: (ip: string) => number;
+  /** `ulimit -n`. Default: no limit. */
+  readonly maxDescriptors?: number | undefined;
 }
 
 /** Connections that wait keep a file descriptor each. Beyond this number they are closed at once. */
 const MOST_WAITING = 1024;
+/** The share of a lone address is `MOST_WAITING`. */
+const LINE_CAPACITY = 1280;
 
 interface Listener {
   readonly config: ListenerConfig;
   readonly rate: SampledRate;
   /** In order of arrival. The first one waits for its delay. */
   readonly line: NewConnection[];
-  open: number;
+  /** The places in `line`, by address. */
+  readonly waiting: FairPool;
+  /** By address. */
+  readonly open: FairPool;
 }
 
 export class ConnectionQuotas {
   limits: ConnectionLimits;
   readonly #options: ConnectionQuotasOptions;
   readonly #listeners = new Map<string, Listener>();
-  readonly #openOfIp = new Map<string, number>();
+  /** By address. */
+  readonly #open = new FairPool(0);
   readonly #rate: SampledRate;
   /** Connections that wait for a timer, with the name of their listener. */
   readonly #held = new Map<NewConnection, { readonly listener: string; readonly timer: Timer }>();
-  #open = 0;
 
   constructor(options: ConnectionQuotasOptions) {
     this.#options = options;
@@ -52,10 +60,16 @@ export class ConnectionQuotas {
   /** Admits or refuses the connection, now or later. */
   arrive(connection: NewConnection, config: ListenerConfig): void {
     const rate = (): SampledRate => new SampledRate(this.#options.windows);
-    const listener = this.#listeners.get(config.name) ?? { config, rate: rate(), line: [], open: 0 };
+    const listener = this.#listeners.get(config.name) ?? {
+      config,
+      rate: rate(),
+      line: [],
+      waiting: new FairPool(LINE_CAPACITY),
+      open: new FairPool(0),
+    };
     this.#listeners.set(config.name, listener);
-    if (listener.line.length >= MOST_WAITING) {
-      connection.refuse(`${MOST_WAITING} connections wait because of max.connection.creation.rate`);
+    if (!listener.waiting.tryTake(connection.ip)) {
+      connection.refuse('too many connections wait because of max.connection.creation.rate');
     } else if (listener.line.push(connection) === 1) {
       this.#serveLine(listener);
     }
@@ -63,7 +77,9 @@ export class ConnectionQuotas {
 
   /** Refuses the listener's waiting connections. */
   stop(name: string): void {
-    const waiting = new Set(this.#listeners.get(name)?.line.splice(0));
+    const stopped = this.#listeners.get(name);
+    const waiting = new Set(stopped?.line.splice(0));
+    for (const { ip } of waiting) stopped?.waiting.release(ip);
     for (const [connection, { listener, timer }] of this.#held) {
       if (listener !== name) continue;
       timer.cancel();
@@ -99,12 +115,13 @@ export class ConnectionQuotas {
       return limit === undefined ? 0 : each.throttleMs(limit, nowMs);
     };
     const ofListener = delayBy(rate, this.limits.ofListeners?.get(config.name)?.maxCreationRate);
-    const ofBroker = isProtected(config) ? 0 : delayBy(this.#rate, this.limits.maxCreationRate);
+    const ofBroker = isForNodes(config) ? 0 : delayBy(this.#rate, this.limits.maxCreationRate);
     return Math.min(Math.max(ofListener, ofBroker), windows.windowMs);
   }
 
   #decide(connection: NewConnection, listener: Listener): void {
     const { ip } = connection;
+    listener.waiting.release(ip);
     const throttleMs = this.#options.addressThrottleMs(ip);
     if (throttleMs > 0) {
       // One address must not use up the rate of the others. The wait slows down its next attempt.
@@ -134,25 +151,23 @@ export class ConnectionQuotas {
   #refusal(ip: string, { config, open }: Listener): string | null {
     const { maxConnections, maxConnectionsPerIp, maxConnectionsPerIpOverrides, ofListeners } = this.limits;
     const ofIp = maxConnectionsPerIpOverrides?.get(ip) ?? maxConnectionsPerIp;
-    if ((this.#openOfIp.get(ip) ?? 0) >= ofIp) return `max.connections.per.ip of ${ofIp} is reached`;
+    if (this.#open.heldBy(ip) >= ofIp) return `max.connections.per.ip of ${ofIp} is reached`;
     const ofListener = ofListeners?.get(config.name)?.maxConnections;
-    if (ofListener !== undefined && open >= ofListener) {
+    if (ofListener !== undefined && open.used >= ofListener) {
       return `listener.name.${config.name.toLowerCase()}.max.connections of ${ofListener} is reached`;
     }
-    const isFull = this.#open >= maxConnections && !isProtected(config);
-    return isFull ? `max.connections of ${maxConnections} is reached` : null;
+    if (isForNodes(config)) return null;
+    if (this.#open.used >= maxConnections) return `max.connections of ${maxConnections} is reached`;
+    // A configured limit for the address replaces its dynamic share, for instance for a proxy.
+    if (ofIp < defaultNetLimits.maxConnectionsPerIp) return null;
+    this.#open.capacity = Math.min(maxConnections, this.#options.maxDescriptors ?? maxConnections);
+    open.capacity = ofListener ?? Number.POSITIVE_INFINITY;
+    if (this.#open.available(ip) > 0 && open.available(ip) > 0) return null;
+    return 'its address has used up its share of max.connections or of ulimit -n; raise them, or set max.connections.per.ip';
   }
 
   #count(ip: string, listener: Listener, change: number): void {
-    this.#open += change;
-    listener.open += change;
-    const ofIp = (this.#openOfIp.get(ip) ?? 0) + change;
-    if (ofIp > 0) this.#openOfIp.set(ip, ofIp);
-    else this.#openOfIp.delete(ip);
+    this.#open.take(ip, change);
+    listener.open.take(ip, change);
   }
-}
-
-/** Clients must not keep the nodes of the cluster from reaching each other. */
-function isProtected({ isPrivileged, isOnlyForBrokers }: ListenerConfig): boolean {
-  return isPrivileged === true || isOnlyForBrokers === true;
 }

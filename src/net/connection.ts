@@ -21,6 +21,11 @@ export interface ListenerConfig {
   readonly unauthenticatedFrameMaxBytes?: number;
 }
 
+/** Clients must not keep the nodes of the cluster from reaching each other. */
+export function isForNodes({ isPrivileged, isOnlyForBrokers }: ListenerConfig): boolean {
+  return isPrivileged === true || isOnlyForBrokers === true;
+}
+
 /** A listener with the port that was bound. */
 export interface BoundListener extends ListenerConfig {
   readonly port: number;
@@ -46,8 +51,11 @@ export interface Connection {
    * Calls back once when the connection closes; soon, if it is closed already. Returns a function that cancels this.
    */
   onClose(callback: () => void): () => void;
-  /** The client has logged in. From now on its frames may be as large as `socket.request.max.bytes`. */
-  admit(): void;
+  /**
+   * The client has logged in. From now on its frames may be as large as `socket.request.max.bytes`, and count towards the
+   * share of `principal` instead of that of its address.
+   */
+  admit(principal?: string): void;
   /** Sends finished answers, drops the others, and ends the connection. */
   close(reason: string): void;
 }

@@ -1,7 +1,10 @@
+import { FairMemory } from '../collections/fair-pool.ts';
 import type { Clock } from '../platform/clock.ts';
 
 /** A connection that is not read because the memory is used up. */
 export interface MemoryWaiter {
+  /** See `poolClient`. */
+  readonly client: string;
   /** The missing bytes of its incomplete request; 0 if there is none. */
   readonly missingBytes: number;
   /** The connection may be read again. With an overdraft, only until its incomplete request is complete. */
@@ -24,7 +27,7 @@ export interface RequestMemoryOptions {
 
 /**
  * Counts the bytes of complete and incomplete requests that were not answered, over all connections
- * (`queued.max.request.bytes`). At the limit, connections wait in line.
+ * (`queued.max.request.bytes`). When a client has used up its share (`FairMemory`), its connections wait in line.
  *
  * Incomplete requests could fill the memory and block each other for ever. So some of them may be completed beyond the
  * limit, as long as their missing bytes together do not exceed the largest request. Ordinary requests have
@@ -33,33 +36,33 @@ export interface RequestMemoryOptions {
  */
 export class RequestMemory {
   readonly #clock: Clock;
-  readonly #limitBytes: number;
+  readonly #pool: FairMemory;
   readonly #overdraftLimitBytes: number;
-  #heldBytes = 0;
   #overdraftBytes = 0;
   #isGrantScheduled = false;
   readonly #waiting = new Set<MemoryWaiter>();
 
   constructor({ limitBytes, overdraftLimitBytes, clock }: RequestMemoryOptions) {
     this.#clock = clock;
-    this.#limitBytes = limitBytes;
+    this.#pool = new FairMemory(limitBytes);
     this.#overdraftLimitBytes = overdraftLimitBytes;
   }
 
   get heldBytes(): number {
-    return this.#heldBytes;
-  }
-  get isFull(): boolean {
-    return this.#heldBytes >= this.#limitBytes;
+    return this.#pool.heldBytes;
   }
 
-  take(bytes: number): void {
-    this.#heldBytes += bytes;
+  isFull(client: string): boolean {
+    return this.#pool.available(client) === 0;
+  }
+
+  take(client: string, bytes: number): void {
+    this.#pool.take(client, bytes);
   }
 
   /** Releases memory, and the overdraft that was granted for it. */
-  release(bytes: number, overdraftBytes: number): void {
-    this.#heldBytes -= bytes;
+  release(client: string, bytes: number, overdraftBytes: number): void {
+    this.#pool.release(client, bytes);
     this.#overdraftBytes -= overdraftBytes;
     if (this.#waiting.size > 0) this.#grant();
   }
@@ -75,9 +78,11 @@ export class RequestMemory {
   }
 
   #grant(): void {
-    let expectedBytes = this.#heldBytes;
+    let expectedBytes = 0;
+    let isDeferred = false;
     for (const waiter of this.#waiting) {
-      if (expectedBytes < this.#limitBytes) {
+      const availableBytes = this.#pool.available(waiter.client);
+      if (expectedBytes < availableBytes) {
         expectedBytes += READ_BYTES;
         this.#waiting.delete(waiter);
         waiter.memoryGranted(0);
@@ -87,9 +92,11 @@ export class RequestMemory {
         this.#overdraftBytes += overdraftBytes;
         this.#waiting.delete(waiter);
         waiter.memoryGranted(overdraftBytes);
+      } else {
+        isDeferred ||= availableBytes > 0;
       }
     }
-    if (this.#waiting.size > 0 && !this.isFull) this.#grantLater();
+    if (isDeferred) this.#grantLater();
   }
 
   /** Connections that were allowed to read may receive nothing. So the others must be checked again. */

@@ -1,8 +1,10 @@
 import { FrameSplitter } from '../../protocol/wire/frame-splitter.ts';
+import { poolClient } from '../collections/fair-pool.ts';
 import { keptCopy } from '../collections/kept-copy.ts';
 import type { Timer } from '../platform/clock.ts';
+import { javaAddress } from '../platform/network/ip-address.ts';
 import type { Receiver, Socket } from '../platform/network/network.ts';
-import type { ListenerConfig } from './connection.ts';
+import { isForNodes, type ListenerConfig } from './connection.ts';
 import type { ConnectionPorts } from './connection-ports.ts';
 import { assertReadingTransition, type ReadingState } from './connection-states.ts';
 import { ALWAYS_BYTES, UNAUTHENTICATED_ALWAYS_BYTES, UNAUTHENTICATED_REQUEST_BYTES } from './limits.ts';
@@ -41,6 +43,9 @@ export class RequestReader implements Receiver, MemoryWaiter {
   readonly #splitter: FrameSplitter;
   #state: ReadingState = 'reading';
   #memory: RequestMemory;
+  /** The memory that it uses after authentication. */
+  readonly #admittedMemory: RequestMemory;
+  #client: string;
   /** Bytes of requests that have arrived and were not answered. */
   #heldBytes = 0;
   /** Memory beyond the limit that was granted for the incomplete request. */
@@ -58,17 +63,20 @@ export class RequestReader implements Receiver, MemoryWaiter {
   /** @param open starts reading and returns the socket */
   constructor(
     open: (receiver: Receiver) => Socket,
-    { unauthenticatedFrameMaxBytes }: ListenerConfig,
+    config: ListenerConfig,
     ports: ConnectionPorts,
     listener: RequestReaderListener,
   ) {
+    const { unauthenticatedFrameMaxBytes } = config;
     this.#ports = ports;
     this.#listener = listener;
     const { socketRequestMaxBytes } = ports.limits;
     const firstMaxBytes = Math.min(unauthenticatedFrameMaxBytes ?? socketRequestMaxBytes, socketRequestMaxBytes);
     this.#splitter = new FrameSplitter(firstMaxBytes, ports.buffers);
-    this.#memory = unauthenticatedFrameMaxBytes === undefined ? ports.memory : ports.unauthenticatedMemory;
+    this.#admittedMemory = isForNodes(config) ? ports.nodeMemory : ports.memory;
+    this.#memory = unauthenticatedFrameMaxBytes === undefined ? this.#admittedMemory : ports.unauthenticatedMemory;
     this.socket = open(this);
+    this.#client = javaAddress(this.socket.remoteAddress ?? '');
     if (unauthenticatedFrameMaxBytes !== undefined) {
       this.#loginTimer = ports.clock.after(LOGIN_MS, () =>
         listener.refuse(`the client has not authenticated within ${LOGIN_MS} ms`),
@@ -76,6 +84,9 @@ export class RequestReader implements Receiver, MemoryWaiter {
     }
   }
 
+  get client(): string {
+    return this.#client;
+  }
   get state(): ReadingState {
     return this.#state;
   }
@@ -97,7 +108,7 @@ export class RequestReader implements Receiver, MemoryWaiter {
     if (this.#beginning !== null && !this.#speaksKafka(buffer.subarray(0, bytes))) return;
     this.#listener.beginTurn();
     this.#heldBytes += bytes;
-    this.#memory.take(bytes);
+    this.#memory.take(this.#client, bytes);
     if (buffer === this.#room) {
       this.#splitter.wrote(bytes);
       this.#watchArrival();
@@ -136,18 +147,18 @@ export class RequestReader implements Receiver, MemoryWaiter {
 
   release(bytes: number, overdraftBytes: number): void {
     this.#heldBytes -= bytes;
-    this.#memory.release(bytes, overdraftBytes);
+    this.#memory.release(this.#client, bytes, overdraftBytes);
   }
 
   /** The client has authenticated. Now it may send large requests, and shares the memory of all such clients. */
-  admit(): void {
-    const { limits, memory, unauthenticatedMemory } = this.#ports;
-    if (this.#memory !== unauthenticatedMemory || this.#state === 'stopped') return;
+  admit(principal: string | undefined): void {
+    if (this.#state === 'stopped') return;
     this.#loginTimer?.cancel();
-    this.#splitter.maxFrameBytes = limits.socketRequestMaxBytes;
-    unauthenticatedMemory.release(this.#heldBytes, 0);
-    memory.take(this.#heldBytes);
-    this.#memory = memory;
+    this.#splitter.maxFrameBytes = this.#ports.limits.socketRequestMaxBytes;
+    this.#memory.release(this.#client, this.#heldBytes, 0);
+    this.#client = poolClient(principal, this.#client);
+    this.#memory = this.#admittedMemory;
+    this.#memory.take(this.#client, this.#heldBytes);
   }
 
   /** Stops reading. */
@@ -157,7 +168,8 @@ export class RequestReader implements Receiver, MemoryWaiter {
 
   /** All complete requests were started. Continues to read, or waits for memory. */
   resume(): void {
-    if (!this.#memory.isFull || (this.#overdraftBytes > 0 && this.missingBytes > 0)) this.#become('reading');
+    if (!this.#memory.isFull(this.#client) || (this.#overdraftBytes > 0 && this.missingBytes > 0))
+      this.#become('reading');
     else this.#awaitMemory();
   }
 
@@ -213,7 +225,7 @@ export class RequestReader implements Receiver, MemoryWaiter {
     this.#arrivalTimer = clock.after(STALL_MS, () => {
       this.#arrivalTimer = null;
       if (this.missingBytes === 0) return;
-      if (!this.#memory.isFull) {
+      if (!this.#memory.isFull(this.#client)) {
         this.#watchArrival();
       } else if (this.#state === 'reading' && this.#listener.lastActiveMs === since) {
         this.#listener.refuse('an unfinished request stands still while queued.max.request.bytes are used up');

@@ -26,6 +26,8 @@ export interface SocketServerOptions {
   readonly limits: NetLimits;
   /** Default: addresses have no rate. */
   readonly addressThrottleMs?: ConnectionQuotasOptions['addressThrottleMs'];
+  /** `ulimit -n`. Default: no limit. */
+  readonly maxDescriptors?: number;
   /** Memory for large frames. Their handlers may release it. */
   readonly buffers?: BufferPool;
   /** Default: the connections have their own. */
@@ -94,11 +96,22 @@ export class SocketServer {
         { listener: name, open: 0, accepted: 0, refused: 0, failedHandshakes: 0 },
       ]),
     );
-    const { handler, limits, clock, logger, whereHttpIs = '', addressThrottleMs = () => 0 } = options;
-    this.#quotas = new ConnectionQuotas({ limits, windows: limits.rateWindows, clock, addressThrottleMs });
+    const { handler, limits, clock, logger, whereHttpIs = '', addressThrottleMs = () => 0, maxDescriptors } = options;
+    this.#quotas = new ConnectionQuotas({
+      limits,
+      windows: limits.rateWindows,
+      clock,
+      addressThrottleMs,
+      maxDescriptors,
+    });
     const { buffers = new BufferPool(), scheduler = new Scheduler(clock) } = options;
     const { queuedMaxRequestBytes, socketRequestMaxBytes } = limits;
     const readBuffer = Buffer.allocUnsafeSlow(READ_BUFFER_BYTES);
+    const memoryOptions = {
+      limitBytes: queuedMaxRequestBytes < 0 ? DEFAULT_QUEUED_REQUEST_BYTES : queuedMaxRequestBytes,
+      overdraftLimitBytes: socketRequestMaxBytes,
+      clock,
+    };
     this.#ports = {
       handler,
       limits,
@@ -108,11 +121,8 @@ export class SocketServer {
       logger,
       warnings: new RepeatedWarnings(clock),
       whereHttpIs,
-      memory: new RequestMemory({
-        limitBytes: queuedMaxRequestBytes < 0 ? DEFAULT_QUEUED_REQUEST_BYTES : queuedMaxRequestBytes,
-        overdraftLimitBytes: socketRequestMaxBytes,
-        clock,
-      }),
+      memory: new RequestMemory(memoryOptions),
+      nodeMemory: new RequestMemory(memoryOptions),
       unauthenticatedMemory: new RequestMemory({
         limitBytes: UNAUTHENTICATED_REQUEST_BYTES,
         overdraftLimitBytes: 0,
@@ -131,8 +141,8 @@ export class SocketServer {
   }
   /** Bytes of requests that were received and not answered. */
   get queuedRequestBytes(): number {
-    const { memory, unauthenticatedMemory } = this.#ports;
-    return memory.heldBytes + unauthenticatedMemory.heldBytes;
+    const { memory, nodeMemory, unauthenticatedMemory } = this.#ports;
+    return memory.heldBytes + nodeMemory.heldBytes + unauthenticatedMemory.heldBytes;
   }
 
   /** Listens on all listeners. If one fails, closes the others and rejects with `ListenError`. */

@@ -94,8 +94,8 @@ export class SocketConnection implements Connection, RequestReaderListener, Answ
     return () => void this.#closeCallbacks.delete(callback);
   }
 
-  admit(): void {
-    this.#reader.admit();
+  admit(principal?: string): void {
+    this.#reader.admit(principal);
   }
 
   close(reason: string): void {

@@ -1,7 +1,9 @@
 import { ErrorCode } from '../../protocol/errors.ts';
 import { ZERO_UUID } from '../../protocol/wire/uuid-text.ts';
+import { FairPool } from '../collections/fair-pool.ts';
 import type { Clock } from '../platform/clock.ts';
 import type { Random } from '../platform/random.ts';
+import { FOLLOWERS } from './fetch-memory.ts';
 import type { FetchPartition, FetchPartitionOutcome } from './partition-read.ts';
 
 interface CachedPartition {
@@ -13,7 +15,9 @@ interface CachedPartition {
 interface FetchSession {
   readonly id: number;
   readonly usesTopicIds: boolean;
-  readonly isPrivileged: boolean;
+  readonly owner: string;
+  /** What its partitions are charged. */
+  bytes: number;
   readonly createdMs: number;
   readonly partitions: Map<string, CachedPartition>;
   lastUsedMs: number;
@@ -26,8 +30,8 @@ export interface FetchSessionRequest {
   readonly sessionId: number;
   readonly sessionEpoch: number;
   readonly usesTopicIds: boolean;
-  /** Consumers cannot evict sessions of followers. */
-  readonly isFollower: boolean;
+  /** The client of a new session. `FOLLOWERS` have no share, and consumers cannot evict their sessions. */
+  readonly owner: () => string;
   readonly partitions: readonly FetchPartition[];
   readonly forgotten: readonly Pick<FetchPartition, 'topic' | 'topicId' | 'partition'>[];
 }
@@ -57,16 +61,24 @@ const FINAL_EPOCH = -1;
  * MIN_INCREMENTAL_FETCH_SESSION_EVICTION_MS).
  */
 const STALE_AFTER_MS = 120_000;
+/** The memory for the sessions of consumers, who may name any partition, also those that do not exist. */
+const MAX_BYTES = 128 * 1024 * 1024;
+/** A cached partition with its last request and result, without its topic name. */
+const PARTITION_BYTES = 500;
 
-/** Incremental fetch sessions (KIP-227), limited by `max.incremental.fetch.session.cache.slots`. */
+/**
+ * Incremental fetch sessions (KIP-227), limited by `max.incremental.fetch.session.cache.slots`. A consumer beyond its share of the
+ * slots or the memory gets no session, and sends full fetches.
+ */
 export class FetchSessionCache {
-  readonly #slots: number;
+  readonly #slots: FairPool;
+  readonly #memory = new FairPool(MAX_BYTES);
   readonly #clock: Clock;
   readonly #random: Random;
   readonly #sessions = new Map<number, FetchSession>();
 
   constructor({ slots, clock, random }: { slots: number; clock: Clock; random: Random }) {
-    this.#slots = slots;
+    this.#slots = new FairPool(slots);
     this.#clock = clock;
     this.#random = random;
   }
@@ -78,7 +90,7 @@ export class FetchSessionCache {
   /** The context for a fetch: without a session, the start of a session, its next step, or an error. */
   context(request: FetchSessionRequest): FetchContext {
     if (request.sessionEpoch === INITIAL_EPOCH || request.sessionEpoch === FINAL_EPOCH) {
-      this.#sessions.delete(request.sessionId);
+      this.#remove(this.#sessions.get(request.sessionId));
       return request.sessionEpoch === FINAL_EPOCH ? sessionless(request.partitions) : this.#full(request);
     }
     const session = this.#sessions.get(request.sessionId);
@@ -110,20 +122,31 @@ export class FetchSessionCache {
   }
 
   #incremental(session: FetchSession, request: FetchSessionRequest): FetchContext {
+    let addedBytes = 0;
     for (const partition of request.partitions) {
       const cached = session.partitions.get(keyOf(partition));
       if (cached === undefined) {
+        addedBytes += bytesOf(partition);
         session.partitions.set(keyOf(partition), { request: partition, highWatermark: -1, logStartOffset: -1 });
       } else {
         cached.request = partition;
         // It may follow the partition anew, and have ignored the answers to its earlier requests.
-        if (session.isPrivileged) cached.highWatermark = -1;
+        if (session.owner === FOLLOWERS) cached.highWatermark = -1;
       }
     }
-    for (const partition of request.forgotten) session.partitions.delete(keyOf(partition));
+    for (const partition of request.forgotten) {
+      if (session.partitions.delete(keyOf(partition))) addedBytes -= bytesOf(partition);
+    }
     if (session.partitions.size === 0) {
-      this.#sessions.delete(session.id);
+      this.#remove(session);
       return sessionless([]);
+    }
+    if (addedBytes !== 0 && session.owner !== FOLLOWERS) {
+      if (!this.#memory.tryTake(session.owner, addedBytes)) {
+        this.#remove(session);
+        return failed(ErrorCode.FETCH_SESSION_ID_NOT_FOUND);
+      }
+      session.bytes += addedBytes;
     }
     session.epoch = nextEpoch(session.epoch);
     session.lastUsedMs = this.#clock.now();
@@ -152,12 +175,18 @@ export class FetchSessionCache {
   }
 
   #create(request: FetchSessionRequest): FetchSession | undefined {
-    if (request.partitions.length === 0 || !this.#makeRoom(request)) return undefined;
+    const { partitions } = request;
+    if (partitions.length === 0) return undefined;
+    const owner = request.owner();
+    const bytes = owner === FOLLOWERS ? 0 : partitions.reduce((sum, partition) => sum + bytesOf(partition), 0);
+    if (!this.#makeRoom(owner, partitions.length, bytes) || !this.#memory.tryTake(owner, bytes)) return undefined;
+    this.#slots.take(owner);
     const now = this.#clock.now();
     const session: FetchSession = {
       id: this.#newId(),
       usesTopicIds: request.usesTopicIds,
-      isPrivileged: request.isFollower,
+      owner,
+      bytes,
       createdMs: now,
       partitions: new Map(),
       lastUsedMs: now,
@@ -168,6 +197,13 @@ export class FetchSessionCache {
     return session;
   }
 
+  #remove(session: FetchSession | undefined): void {
+    if (session === undefined) return;
+    this.#sessions.delete(session.id);
+    this.#slots.release(session.owner);
+    this.#memory.release(session.owner, session.bytes);
+  }
+
   #newId(): number {
     for (;;) {
       const id = this.#random.bytes(4).readInt32BE() & 0x7fffffff;
@@ -176,29 +212,42 @@ export class FetchSessionCache {
   }
 
   /** Evicts an unused session, or one with lower priority than the new one. Returns false if there is none. */
-  #makeRoom(request: FetchSessionRequest): boolean {
-    if (this.#sessions.size < this.#slots) return true;
+  #makeRoom(owner: string, numPartitions: number, bytes: number): boolean {
+    const isFollower = owner === FOLLOWERS;
+    const hasSlot = this.#slots.used < this.#slots.capacity;
+    if (hasSlot && (isFollower || (this.#slots.available(owner) > 0 && this.#memory.available(owner) >= bytes)))
+      return true;
     const now = this.#clock.now();
     let oldest: FetchSession | undefined;
     let cheapest: FetchSession | undefined;
     for (const session of this.#sessions.values()) {
       if (oldest === undefined || session.lastUsedMs < oldest.lastUsedMs) oldest = session;
       const settled = now - session.createdMs > STALE_AFTER_MS;
-      const evictable = request.isFollower ? !session.isPrivileged || settled : settled && !session.isPrivileged;
+      const ofConsumer = session.owner !== FOLLOWERS;
+      // With a free slot, the client is beyond its share, and must not displace others.
+      const evictable = isFollower
+        ? ofConsumer || settled
+        : settled && ofConsumer && (!hasSlot || session.owner === owner);
       if (evictable && (cheapest === undefined || session.partitions.size < cheapest.partitions.size))
         cheapest = session;
     }
     let victim: FetchSession | undefined;
     if (oldest !== undefined && now - oldest.lastUsedMs > STALE_AFTER_MS) victim = oldest;
-    else if (cheapest !== undefined && (request.isFollower || request.partitions.length > cheapest.partitions.size)) {
+    else if (cheapest !== undefined && (isFollower || numPartitions > cheapest.partitions.size)) {
       victim = cheapest;
     }
-    return victim !== undefined && this.#sessions.delete(victim.id);
+    this.#remove(victim);
+    return victim !== undefined;
   }
 }
 
 function keyOf({ topic, topicId, partition }: Pick<FetchPartition, 'topic' | 'topicId' | 'partition'>): string {
   return `${partition}/${topicId === ZERO_UUID ? (topic ?? '') : topicId}`;
+}
+
+/** The same for all requests with the same `keyOf`. */
+function bytesOf({ topic, topicId }: Pick<FetchPartition, 'topic' | 'topicId'>): number {
+  return PARTITION_BYTES + (topicId === ZERO_UUID ? 2 * (topic?.length ?? 0) : 0);
 }
 
 /** 2^31 − 1 is followed by 1, because 0 and −1 have special meanings. */

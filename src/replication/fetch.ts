@@ -25,6 +25,8 @@ export interface FetchPorts {
 
 /** The reader and its limits. */
 export interface FetchOptions {
+  /** Whose share of the `FetchMemory` the records use. */
+  readonly client: string;
   readonly maxWaitMs: number;
   readonly minBytes: number;
   readonly maxBytes: number;
@@ -234,7 +236,7 @@ export class Fetch extends SyncPromise<FetchReads> {
   /** Releases the records. */
   #release(): void {
     const { fetchMemory, buffers } = this.#ports;
-    fetchMemory.release(this.#heldBytes);
+    fetchMemory.release(this.#options.client, this.#heldBytes);
     this.#heldBytes = 0;
     this.#hasRegions = false;
     for (const records of this.#held) buffers.release(records);
@@ -245,7 +247,7 @@ export class Fetch extends SyncPromise<FetchReads> {
     const { fetchMemory, buffers } = this.#ports;
     const bytes = region === undefined ? sizeInBytes : this.#hasRegions ? 0 : PIECE_BYTES;
     this.#hasRegions ||= region !== undefined;
-    fetchMemory.take(bytes);
+    fetchMemory.take(this.#options.client, bytes);
     this.#heldBytes += bytes;
     for (const each of records) if (buffers.owns(each)) this.#held.push(each);
   }
@@ -374,7 +376,7 @@ export class Fetch extends SyncPromise<FetchReads> {
     bytesLeft: number,
     minOneMessage: boolean,
   ): PartitionRead | Promise<PartitionRead> {
-    const { isolation, mayStayInFile } = this.#options;
+    const { client, isolation, mayStayInFile } = this.#options;
     const standing = this.#standingOf(partition);
     const divergingEpoch = partition.divergingEpoch(wanted.lastFetchedEpoch, wanted.fetchOffset);
     // At the end of the readable records there is nothing to read. This makes waiting consumers cheap.
@@ -388,25 +390,25 @@ export class Fetch extends SyncPromise<FetchReads> {
     }
     const { fetchMemory } = this.#ports;
     // Never negative: a negative reservation would free memory that other fetches hold.
-    const maxBytes = Math.max(Math.min(wanted.maxBytes, bytesLeft, fetchMemory.freeBytes), 0);
+    const maxBytes = Math.max(Math.min(wanted.maxBytes, bytesLeft, fetchMemory.available(client)), 0);
     const data = partition.read(wanted.fetchOffset, { maxBytes, minOneMessage, isolation, mayStayInFile });
     if (!(data instanceof Promise)) return this.#took(standing, wanted, data, minOneMessage);
     // Reserve the memory, so that other fetches see less while this read runs.
-    fetchMemory.take(maxBytes);
+    fetchMemory.take(client, maxBytes);
     return data
-      .finally(() => fetchMemory.release(maxBytes))
+      .finally(() => fetchMemory.release(client, maxBytes))
       .then((late) => this.#took(standing, wanted, late, minOneMessage));
   }
 
   /** Never waits, so that other partitions are not delayed. The read continues, and a later fetch gets its records. */
   #readRemote(standing: Standing, wanted: FetchPartition, bytesLeft: number, minOneMessage: boolean): PartitionRead {
-    const { follower, isolation } = this.#options;
+    const { client, follower, isolation } = this.#options;
     const { log, name } = standing.partition;
     if (follower !== undefined) {
       throw new KafkaError('OFFSET_MOVED_TO_TIERED_STORAGE', `${name} is local from ${log.localStartOffset} on`);
     }
     const maxBytes = Math.max(Math.min(wanted.maxBytes, bytesLeft), 0);
-    const found = log.tiered.requireRemote().poll(wanted.fetchOffset, { maxBytes, minOneMessage, isolation });
+    const found = log.tiered.requireRemote().poll(wanted.fetchOffset, { maxBytes, minOneMessage, isolation, client });
     if (!('records' in found)) return { ...readOf(standing, NO_RECORDS, 0, 0), pending: found };
     // A wait gives up the records, and these would have to come from the store again.
     if (found.sizeInBytes > 0) this.#mayWait = false;

@@ -1,4 +1,5 @@
 /** Writes the records that a share group has given up to its dead-letter topic (KIP-1191). */
+
 import { isRetriable, KafkaError, toKafkaError } from '../../protocol/errors.ts';
 import { allBatches, BATCH_HEADER_BYTES, type NewRecord, type Record, records } from '../../protocol/records/batch.ts';
 import { buildBatch } from '../../protocol/records/builder.ts';
@@ -7,6 +8,7 @@ import type { ExcerptLimits } from '../log/excerpt.ts';
 import { ConfigResource, type MetadataImage, type TopicImage } from '../metadata/image/image.ts';
 import { type Clock, sleep } from '../platform/clock.ts';
 import type { FetchPorts } from '../replication/fetch.ts';
+import { THIS_BROKER } from '../replication/fetch-memory.ts';
 import type { Partition } from '../replication/partition.ts';
 import { readLogs } from './log-read.ts';
 import type { DeadRecords } from './share-ports.ts';
@@ -134,7 +136,7 @@ async function readOriginals(partition: Partition, offset: number, ports: DeadLe
   const none = (nextOffset: number): Originals => ({ byOffset: new Map(), nextOffset });
   const fetchOffset = Math.max(offset, partition.log.logStartOffset);
   // A new leader may not know yet that the records are committed.
-  const limits = { maxBytes: 1, isolation: 'logEnd' } as const;
+  const limits = { client: THIS_BROKER, maxBytes: 1, isolation: 'logEnd' } as const;
   const { reads, release } = await readLogs([{ partition, fetchOffset, maxBytes: 1 }], limits, ports);
   if (reads[0]!.pending !== undefined) {
     // The records are on their way from remote storage. The read has waited for them for a while.

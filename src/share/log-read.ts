@@ -1,7 +1,6 @@
 /** Reads for share groups, through the same `Fetch` as consumers, but without its wait. */
-import type { Isolation } from '../log/log.ts';
 import { isPromise } from '../platform/sync-promise.ts';
-import { Fetch, type FetchPorts } from '../replication/fetch.ts';
+import { Fetch, type FetchOptions, type FetchPorts } from '../replication/fetch.ts';
 import type { Partition } from '../replication/partition.ts';
 import type { FetchPartition, PartitionRead } from '../replication/partition-read.ts';
 
@@ -21,7 +20,7 @@ export interface LogRead {
 /** Returns a promise only if a file must be read. */
 export function readLogs(
   wanted: readonly WantedRead[],
-  { maxBytes, isolation }: { readonly maxBytes: number; readonly isolation: Isolation },
+  { client, maxBytes, isolation }: Pick<FetchOptions, 'client' | 'maxBytes' | 'isolation'>,
   ports: FetchPorts,
 ): LogRead | PromiseLike<LogRead> {
   const partitions = new Map<FetchPartition, Partition>();
@@ -40,6 +39,7 @@ export function readLogs(
     partitions.set(request, partition);
   }
   const options = {
+    client,
     maxWaitMs: 0,
     minBytes: 0,
     maxBytes,

@@ -15,6 +15,8 @@ const BUSY_WAIT_MS = 500;
 const MOST_READ_BYTES = 4 * 1024 * 1024;
 
 export interface ShareFetchOptions extends Demand {
+  /** See `FetchOptions.client`. */
+  readonly client: string;
   /** In monotonic time. */
   readonly deadlineMs: number;
   readonly minBytes: number;
@@ -107,7 +109,7 @@ export class ShareFetch extends SyncPromise<ShareFetchResult> {
       maxBytes: Math.min(Math.max(next.maxBytes, minBytes), MOST_READ_BYTES),
     }));
     const isolation = isolationOf(plan[0]!.share.group.settings());
-    const read = readLogs(wanted, { maxBytes, isolation }, this.#ports);
+    const read = readLogs(wanted, { client: this.#options.client, maxBytes, isolation }, this.#ports);
     const isFull = left <= 0;
     if (!isPromise(read)) {
       this.#take(plan, read, isFull);

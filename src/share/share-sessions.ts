@@ -2,7 +2,9 @@
  * Share sessions (KIP-932): the partitions that a member fetches from this broker, and the epoch of its next request. A
  * session ends with the connection that opened it.
  */
+
 import { KafkaError } from '../../protocol/errors.ts';
+import { FairPool } from '../collections/fair-pool.ts';
 
 export const OPENING_EPOCH = 0;
 export const CLOSING_EPOCH = -1;
@@ -26,6 +28,8 @@ export interface ShareMember {
 }
 
 export interface ShareSession extends ShareMember {
+  /** Whose share of the sessions and their partitions it uses. */
+  readonly client: string;
   /** By `partitionKey`. */
   readonly partitions: Map<string, SessionPartition>;
   /** That of the next request. */
@@ -52,20 +56,21 @@ export function partitionKey({ topicId, partition }: TopicIdPartition): string {
 export class ShareSessions {
   readonly #options: ShareSessionsOptions;
   readonly #byGroup = new Map<string, Map<string, ShareSession>>();
-  #size = 0;
-  #partitions = 0;
+  readonly #slots: FairPool;
+  readonly #partitions = new FairPool(MOST_PARTITIONS.ofAll);
 
   constructor(options: ShareSessionsOptions) {
     this.#options = options;
+    this.#slots = new FairPool(options.maxSessions);
   }
 
   get size(): number {
-    return this.#size;
+    return this.#slots.used;
   }
 
   /** The number of partitions in all sessions. */
   get partitions(): number {
-    return this.#partitions;
+    return this.#partitions.used;
   }
 
   hasGroup(groupId: string): boolean {
@@ -74,20 +79,26 @@ export class ShareSessions {
 
   /**
    * Opens a session without partitions. It replaces an earlier one of the member, whose locks stay.
+   * @param client see `poolClient`
    * @param onDisconnect watches the connection, and returns a function that stops this
    * @throws SHARE_SESSION_LIMIT_REACHED
    */
-  open({ groupId, memberId }: ShareMember, onDisconnect: (callback: () => void) => () => void): ShareSession {
+  open(
+    { groupId, memberId }: ShareMember,
+    client: string,
+    onDisconnect: (callback: () => void) => () => void,
+  ): ShareSession {
     const earlier = this.#byGroup.get(groupId)?.get(memberId);
     if (earlier !== undefined) this.#remove(earlier);
     const { maxSessions } = this.#options;
-    if (this.#size >= maxSessions) {
-      const message = `this broker has ${maxSessions} share sessions; group.share.max.share.sessions allows no more`;
+    if (!this.#slots.tryTake(client)) {
+      const message = `this client has ${this.#slots.heldBy(client)} of this broker's ${this.size} share sessions; group.share.max.share.sessions=${maxSessions} allows it no more`;
       throw new KafkaError('SHARE_SESSION_LIMIT_REACHED', message);
     }
     const session: ShareSession = {
       groupId,
       memberId,
+      client,
       partitions: new Map(),
       epoch: 1,
       isOpen: true,
@@ -95,7 +106,6 @@ export class ShareSessions {
       forget: onDisconnect(() => this.close(session, false)),
     };
     this.#byGroup.set(groupId, (this.#byGroup.get(groupId) ?? new Map()).set(memberId, session));
-    this.#size++;
     this.#options.onOpen(session);
     return session;
   }
@@ -130,11 +140,12 @@ export class ShareSessions {
         partitions.set(key, { topicId: each.topicId, partition: each.partition, mustTell: true });
     }
     for (const each of forgotten) partitions.delete(partitionKey(each));
-    this.#partitions += partitions.size - before;
+    const isWithinShare = partitions.size - before <= this.#partitions.available(session.client);
+    this.#partitions.take(session.client, partitions.size - before);
     const { ofSession, ofAll } = MOST_PARTITIONS;
-    if (partitions.size <= ofSession && this.#partitions <= ofAll) return;
+    if (partitions.size <= ofSession && isWithinShare) return;
     this.close(session, true);
-    const message = `a share session may have ${ofSession} partitions, and all of a broker together ${ofAll}`;
+    const message = `a share session may have ${ofSession} partitions, and a client's sessions together a share of ${ofAll}`;
     throw new KafkaError('SHARE_SESSION_LIMIT_REACHED', message);
   }
 
@@ -149,8 +160,8 @@ export class ShareSessions {
     const members = this.#byGroup.get(session.groupId)!;
     members.delete(session.memberId);
     if (members.size === 0) this.#byGroup.delete(session.groupId);
-    this.#size--;
-    this.#partitions -= session.partitions.size;
+    this.#slots.release(session.client);
+    this.#partitions.release(session.client, session.partitions.size);
     session.isOpen = false;
     session.forget();
     session.endWait?.();

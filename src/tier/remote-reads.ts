@@ -2,12 +2,13 @@
  * The reads from the store for fetches. A read outlives the fetch that began it, and its result waits for the next fetch
  * from that offset. So no fetch has to wait for the store, and no read is given up because it is slow.
  */
+import { FairPool } from '../collections/fair-pool.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import type { FetchData, ReadLimits } from '../log/log.ts';
 import type { PendingRead } from '../log/remote-part.ts';
 import { cutBatches } from '../log/segments/batch-walk.ts';
 import type { Clock, Timer } from '../platform/clock.ts';
-import type { FetchMemory } from '../replication/fetch-memory.ts';
+import { type FetchMemory, THIS_BROKER } from '../replication/fetch-memory.ts';
 
 /** How long a result waits for its reader. */
 const KEPT_MS = 10_000;
@@ -32,6 +33,8 @@ export interface ReadSource {
 }
 
 interface Read extends PendingRead {
+  /** The client whose fetch began it. */
+  readonly client: string;
   isRunning: boolean;
   /** No fetch has asked for it yet. */
   isAhead: boolean;
@@ -47,15 +50,15 @@ export class RemoteReads {
   readonly #reads = new Map<string, Read>();
   /** The keys of the last results that no fetch took in time, the oldest first. */
   readonly #expired = new Set<string>();
-  #heldBytes = 0;
-  #running = 0;
+  readonly #memory = new FairPool(0);
+  readonly #running = new FairPool(0);
 
   constructor(ports: RemoteReadsPorts) {
     this.#ports = ports;
   }
 
   get running(): number {
-    return this.#running;
+    return this.#running.used;
   }
 
   /** See `RemotePart.poll`. Throws the failure of an earlier call's read. */
@@ -87,30 +90,38 @@ export class RemoteReads {
     return this.#ports.config().samsaFetchMaxInFlightBytes / 2;
   }
 
-  get #freeBytes(): number {
-    return Math.max(0, Math.min(this.#limitBytes - this.#heldBytes, this.#ports.fetchMemory.freeBytes));
+  /** The largest read that the client may begin. */
+  #availableBytes(client: string): number {
+    this.#memory.capacity = this.#limitBytes;
+    return Math.min(this.#memory.available(client), this.#ports.fetchMemory.available(client));
   }
 
   #begin(source: ReadSource, from: number, limits: ReadLimits): PendingRead {
     const { remoteLogReaderMaxPendingTasks, remoteFetchMaxWaitMs } = this.#ports.config();
+    const { client = THIS_BROKER } = limits;
     const wantedBytes = Math.floor(Math.min(limits.maxBytes, this.#limitBytes / 4));
-    for (const [key, { isAhead, isRunning }] of this.#reads) {
-      if (this.#freeBytes >= wantedBytes) break;
-      if (isAhead && !isRunning) this.#drop(key);
+    for (const [key, read] of this.#reads) {
+      if (this.#availableBytes(client) >= wantedBytes) break;
+      // A client beyond its share must not discard what was read ahead for others.
+      const mayDrop = read.client === client || this.#memory.heldBy(client) === 0;
+      if (read.isAhead && !read.isRunning && mayDrop) this.#drop(key);
     }
     // One read may always run, as each fetch may always have one batch.
-    const hasMemory = this.#freeBytes >= wantedBytes || this.#reads.size === 0;
-    if (!hasMemory || this.#running >= remoteLogReaderMaxPendingTasks) {
+    const hasMemory = this.#availableBytes(client) >= wantedBytes || this.#reads.size === 0;
+    this.#running.capacity = remoteLogReaderMaxPendingTasks;
+    if (!hasMemory || this.#running.available(client) === 0) {
       return { hasBegun: false, isRunning: false, isRepeated: false, maxWaitMs: remoteFetchMaxWaitMs };
     }
-    return this.#run(source, from, { ...limits, maxBytes: Math.floor(Math.min(wantedBytes, this.#freeBytes)) }, false);
+    return this.#run(source, from, { ...limits, maxBytes: Math.min(wantedBytes, this.#availableBytes(client)) }, false);
   }
 
   /** The consumer will ask for the next records while it works on these. */
   #readAhead(source: ReadSource, from: number, limits: ReadLimits): void {
     if (from >= source.localStartOffset || this.#reads.has(keyOf(source, from, limits))) return;
-    const hasMemory = this.#freeBytes - limits.maxBytes >= this.#limitBytes / 2;
-    const hasSlot = this.#running < this.#ports.config().remoteLogReaderMaxPendingTasks / 2;
+    const hasMemory =
+      this.#memory.used + limits.maxBytes <= this.#limitBytes / 2 &&
+      this.#availableBytes(limits.client ?? THIS_BROKER) >= limits.maxBytes;
+    const hasSlot = this.#running.used < this.#ports.config().remoteLogReaderMaxPendingTasks / 2;
     if (hasMemory && hasSlot) this.#run(source, from, limits, true);
   }
 
@@ -118,12 +129,13 @@ export class RemoteReads {
     const key = keyOf(source, from, limits);
     const maxWaitMs = this.#ports.config().remoteFetchMaxWaitMs;
     const isRepeated = this.#expired.delete(key);
-    const read: Read = { hasBegun: true, isRunning: true, isRepeated, isAhead, maxWaitMs, bytes: 0 };
+    const { client = THIS_BROKER } = limits;
+    const read: Read = { client, hasBegun: true, isRunning: true, isRepeated, isAhead, maxWaitMs, bytes: 0 };
     this.#reads.set(key, read);
     this.#hold(read, limits.maxBytes);
-    this.#running++;
+    this.#running.take(client);
     const end = (outcome: Pick<Read, 'result' | 'failure'>): void => {
-      this.#running--;
+      this.#running.release(client);
       Object.assign(read, outcome, { isRunning: false });
       if (this.#reads.get(key) !== read) return;
       this.#hold(read, read.result?.sizeInBytes ?? 0);
@@ -146,9 +158,9 @@ export class RemoteReads {
   }
 
   #hold(read: Read, bytes: number): void {
-    this.#ports.fetchMemory.release(read.bytes);
-    this.#ports.fetchMemory.take(bytes);
-    this.#heldBytes += bytes - read.bytes;
+    this.#ports.fetchMemory.release(read.client, read.bytes);
+    this.#ports.fetchMemory.take(read.client, bytes);
+    this.#memory.take(read.client, bytes - read.bytes);
     read.bytes = bytes;
   }
 

@@ -93,15 +93,32 @@ describe('totals', () => {
 
   it('are sums for counters, and the newest value for other metrics', () => {
     const totals = new ClientMetricTotals();
-    totals.add('a', [sample({ value: 3 }), sample({ name: 'g', kind: 'gauge', isDelta: false, value: 5 })]);
-    totals.add('a', [sample({ value: 4 }), sample({ name: 'g', kind: 'gauge', isDelta: false, value: 2 })]);
-    totals.add('b', [sample({ attributes: new Map() })]);
+    totals.add('a', 'User:alice', [
+      sample({ value: 3 }),
+      sample({ name: 'g', kind: 'gauge', isDelta: false, value: 5 }),
+    ]);
+    totals.add('a', 'User:alice', [
+      sample({ value: 4 }),
+      sample({ name: 'g', kind: 'gauge', isDelta: false, value: 2 }),
+    ]);
+    totals.add('b', 'User:alice', [sample({ attributes: new Map() })]);
     expect(values(totals)).toEqual([
       ['a', 'm', 7],
       ['a', 'g', 2],
       ['b', 'm', 1],
     ]);
-    totals.forget('a');
+    totals.forget('a', 'User:alice');
     expect(values(totals)).toEqual([['b', 'm', 1]]);
+  });
+
+  it('of one client leave room for those of others', () => {
+    const totals = new ClientMetricTotals();
+    totals.add(
+      'a',
+      'User:mallory',
+      Array.from({ length: 100_000 }, (_, i) => sample({ name: `m${i}` })),
+    );
+    totals.add('b', 'User:alice', [sample({})]);
+    expect(values(totals).at(-1)).toEqual(['b', 'm', 1]);
   });
 });

@@ -25,6 +25,7 @@ const client = {
   client_source_address: '127.0.0.1',
   client_source_port: '40000',
   match: matchJava,
+  poolClient: 'User:alice',
   onDisconnect: (_callback: () => void) => () => {},
 };
 
@@ -180,6 +181,20 @@ describe('a client that may push metrics', () => {
     const fourth = await pushed(connected);
     expect(kept()).toEqual([third, fourth]);
   });
+});
+
+it('one client cannot take all instances, or displace those of others', async () => {
+  const { metrics } = fixture({ all: { metrics: 'a.' } });
+  const throttled = { error: 'THROTTLING_QUOTA_EXCEEDED' };
+  const { clientInstanceId } = await metrics.subscribe(ZERO, client);
+  const mallory = { ...client, poolClient: 'User:mallory' };
+  const flood = async (): Promise<void> => {
+    for (let i = 0; i < 16_384; i++) await metrics.subscribe(`id-${i}`, mallory);
+  };
+  await expect(flood()).rejects.toMatchObject(throttled);
+  await metrics.subscribe(ZERO, client);
+  // Only a known instance is throttled for asking again.
+  await expect(metrics.subscribe(clientInstanceId, client)).rejects.toMatchObject(throttled);
 });
 
 describe('telemetry through the wire', () => {

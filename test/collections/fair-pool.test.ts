@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { FairPool, poolClient } from '../../src/collections/fair-pool.ts';
+import { FairMemory, FairPool, poolClient } from '../../src/collections/fair-pool.ts';
 
 function fill(pool: FairPool, client: string): number {
   while (pool.tryTake(client));
@@ -45,6 +45,16 @@ describe('FairPool', () => {
     pool.take('a', 2 ** 40);
     expect(pool.tryTake('a', 2 ** 40)).toBe(true);
   });
+});
+
+test('FairMemory: bytes beyond a share stop their client, but not others', () => {
+  const memory = new FairMemory(1000);
+  memory.take('a', 5000);
+  expect([memory.heldBytes, memory.available('a'), memory.available('b')]).toEqual([5000, 0, 160]);
+  memory.release('a', 4200);
+  expect(memory.available('a')).toBe(0);
+  memory.release('a', 800);
+  expect([memory.heldBytes, memory.available('a')]).toEqual([0, 800]);
 });
 
 test('poolClient() is the principal, or the address of an anonymous client', () => {

@@ -8,7 +8,11 @@ const clients: ListenerConfig = { name: 'CLIENTS', host: null, port: 0, security
 const others: ListenerConfig = { ...clients, name: 'OTHERS' };
 const brokers: ListenerConfig = { ...clients, name: 'BROKERS', isOnlyForBrokers: true };
 
-function withLimits(limits: Partial<ConnectionLimits>, addressThrottleMs = (_ip: string): number => 0) {
+function withLimits(
+  limits: Partial<ConnectionLimits>,
+  addressThrottleMs = (_ip: string): number => 0,
+  maxDescriptors?: number,
+) {
   const clock = new SimulatedClock();
   const windows = defaultNetLimits.rateWindows;
   const quotas = new ConnectionQuotas({
@@ -16,6 +20,7 @@ function withLimits(limits: Partial<ConnectionLimits>, addressThrottleMs = (_ip:
     windows,
     clock,
     addressThrottleMs,
+    maxDescriptors,
   });
   const admitted: (() => void)[] = [];
   const refused: string[] = [];
@@ -45,7 +50,7 @@ it("a listener's limits concern only that listener", () => {
     ['CLIENTS', { maxConnections: 2, maxCreationRate: undefined }],
     ['BROKERS', { maxConnections: undefined, maxCreationRate: 1 }],
   ]);
-  const { connect, admitted, refused } = withLimits({ ofListeners });
+  const { connect, admitted, refused } = withLimits({ ofListeners, maxConnectionsPerIp: 100 });
   connect(3);
   admitted[0]!();
   connect(1);
@@ -80,4 +85,36 @@ it('the line is limited, and a stop closes its connections once', async () => {
   quotas.stop('CLIENTS');
   await clock.advance(5000);
   expect([admitted.length, refused.length]).toEqual([10, 1990]);
+});
+
+it.each([
+  ['max.connections', { maxConnections: 100 }, undefined],
+  [
+    'a listener limit',
+    { ofListeners: new Map([['CLIENTS', { maxConnections: 100, maxCreationRate: undefined }]]) },
+    undefined,
+  ],
+  ['the file descriptors', {}, 100],
+])('one address cannot take all of %s', (_, limits, maxDescriptors) => {
+  const { connect, admitted, refused } = withLimits(limits, undefined, maxDescriptors);
+  connect(100);
+  expect(admitted).toHaveLength(80);
+  expect(refused[0]).toContain('its address has used up its share');
+  connect(1, clients, '10.0.0.2');
+  connect(100, brokers);
+  expect(admitted).toHaveLength(181);
+});
+
+it('max.connections.per.ip replaces the dynamic share', () => {
+  const { connect, admitted } = withLimits({ maxConnections: 100, maxConnectionsPerIp: 100 });
+  connect(100);
+  expect(admitted).toHaveLength(100);
+});
+
+it('one address cannot fill the queue of connections that wait for the rate', () => {
+  const { connect, refused } = withLimits({ maxCreationRate: 1 });
+  connect(2000);
+  const before = refused.length;
+  connect(1, clients, '10.0.0.2');
+  expect([before > 0, refused.length]).toEqual([true, before]);
 });

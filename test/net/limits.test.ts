@@ -157,7 +157,8 @@ describe('back-pressure', () => {
     const largest = 8 * 1024 * 1024;
     const { port, server } = await startServer(echo, {
       clock,
-      limits: { queuedMaxRequestBytes: largest, socketRequestMaxBytes: largest },
+      // The share of this address is `largest`.
+      limits: { queuedMaxRequestBytes: 1.25 * largest, socketRequestMaxBytes: largest },
     });
     const part = framed(Buffer.alloc(largest)).subarray(0, 0.95 * largest);
     const stalled: TestClient[] = [];

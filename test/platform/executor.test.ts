@@ -209,3 +209,13 @@ describe('an executor of worker threads', () => {
     expect([stdout, status]).toEqual(['42\n', 0]);
   });
 });
+
+it.each([false, true])('clients take turns when their jobs wait for a thread (large: %s)', async (isLarge) => {
+  const executor = workers({ threads: 1 });
+  const finished: string[] = [];
+  const clients = ['mallory', 'mallory', 'mallory', 'mallory', 'alice'];
+  await Promise.all(
+    clients.map((client) => executor.run(double, 1, { client, isLarge }).then(() => finished.push(client))),
+  );
+  expect(finished.indexOf('alice')).toBeLessThanOrEqual(2);
+});

@@ -3,6 +3,7 @@ import { ErrorCode } from '../../protocol/errors.ts';
 import { ZERO_UUID } from '../../protocol/wire/uuid-text.ts';
 import { SimulatedClock } from '../../src/platform/clock.ts';
 import { seededRandom } from '../../src/platform/random.ts';
+import { FOLLOWERS } from '../../src/replication/fetch-memory.ts';
 import { FetchSessionCache } from '../../src/replication/fetch-session.ts';
 import type { FetchPartition, FetchPartitionOutcome } from '../../src/replication/partition-read.ts';
 
@@ -30,13 +31,23 @@ function partition(index: number, fetchOffset = 0): FetchPartition {
 function cache(slots = 10, random = seededRandom(7)) {
   const clock = new SimulatedClock();
   const sessions = new FetchSessionCache({ slots, clock, random });
+  let consumers = 0;
   const context = (
     sessionId: number,
     sessionEpoch: number,
     partitions: FetchPartition[],
     forgotten: FetchPartition[] = [],
     isFollower = false,
-  ) => sessions.context({ sessionId, sessionEpoch, usesTopicIds: false, isFollower, partitions, forgotten });
+    client = `consumer ${++consumers}`,
+  ) =>
+    sessions.context({
+      sessionId,
+      sessionEpoch,
+      usesTopicIds: false,
+      owner: () => (isFollower ? FOLLOWERS : client),
+      partitions,
+      forgotten,
+    });
   const open = (count: number, outcome = QUIET): number => {
     const partitions = Array.from({ length: count }, (_, i) => partition(i));
     return context(0, 0, partitions).settle(partitions.map(() => outcome)).sessionId;
@@ -130,7 +141,7 @@ describe('fetch sessions (KIP-227)', () => {
       sessionId: id,
       sessionEpoch: 1,
       usesTopicIds: true,
-      isFollower: false,
+      owner: () => 'User:alice',
       partitions: [],
       forgotten: [],
     });
@@ -172,5 +183,42 @@ describe('fetch sessions (KIP-227)', () => {
     await clock.advance(120_001);
     expect(open(5)).toBeGreaterThan(0);
     expect(sessions.size).toBe(2);
+  });
+});
+
+describe('one client', () => {
+  function openAs({ context }: ReturnType<typeof cache>, client: string, partitions = [partition(0)]): number {
+    return context(0, 0, partitions, [], false, client).settle(partitions.map(() => QUIET)).sessionId;
+  }
+
+  it('cannot take all slots, or evict the active sessions of others', async () => {
+    const fixture = cache(100);
+    const id = openAs(fixture, 'alice');
+    for (let i = 0; i < 100; i++) openAs(fixture, 'mallory');
+    expect(fixture.sessions.size).toBe(80);
+    expect(openAs(fixture, 'bob')).toBeGreaterThan(0);
+    await fixture.clock.advance(100_000);
+    fixture.context(id, 1, []);
+    await fixture.clock.advance(100_000);
+    for (let i = 0; i < 100; i++) openAs(fixture, 'mallory', [partition(0), partition(1)]);
+    expect(fixture.context(id, 2, []).errorCode).toBe(ErrorCode.NONE);
+  });
+
+  it('loses a session that grows beyond its share of the memory, and gets the memory back', () => {
+    const fixture = cache();
+    const grow = (): number => {
+      const id = openAs(fixture, 'mallory');
+      for (let epoch = 1; epoch < 100; epoch++) {
+        const added = Array.from({ length: 100 }, (_, i) => ({ ...partition(100 * epoch + i), topic }));
+        const { errorCode } = fixture.context(id, epoch, added);
+        if (errorCode === ErrorCode.FETCH_SESSION_ID_NOT_FOUND) return epoch;
+      }
+      return -1;
+    };
+    const topic = 't'.repeat(10_000);
+    const requests = grow();
+    // Each request adds 2 MB to a pool of 128 MiB.
+    expect(requests).toBeGreaterThan(40);
+    expect(grow()).toBe(requests);
   });
 });

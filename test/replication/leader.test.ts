@@ -4,6 +4,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { KafkaError } from '../../protocol/errors.ts';
 import { silentLogger } from '../../src/platform/logging/logger.ts';
 import { SyncPromise } from '../../src/platform/sync-promise.ts';
+import { FOLLOWERS } from '../../src/replication/fetch-memory.ts';
 import type { UncommittedAppend } from '../../src/replication/leader.ts';
 import { batch, values } from '../log/fixture.ts';
 import { MAX_LAG_MS, Replicas } from './replicas.ts';
@@ -428,6 +429,22 @@ describe('a fetch', () => {
     expect(replicas.fetchMemory.heldBytes).toBe(isHeld ? replicas.leader.log.sizeInBytes : 0);
     for (const sent of onSent) sent();
     expect(replicas.fetchMemory.heldBytes).toBe(0);
+  });
+
+  it('of a client that does not take its responses leaves memory to other clients and to followers', async () => {
+    const replicas = await Replicas.open(2);
+    for (let i = 0; i < 5; i++) await replicas.append('v'.repeat(10_000));
+    const { sizeInBytes } = replicas.leader.log;
+    const read = async (client: string, id?: number) => {
+      const options = { client, isolation: 'logEnd' } as const;
+      const reads = await replicas.startFetch(id, { fetchOffset: 0 }, options, 1, { onAnswerSent: () => {} });
+      return reads![0]!.recordsBytes;
+    };
+    for (let i = 0; i < 100; i++) await read('User:mallory');
+    expect(await read('User:mallory')).toBe(sizeInBytes / 5);
+    expect(await read('User:alice')).toBe(sizeInBytes);
+    for (let i = 0; i < 100; i++) await read(`User:other-${i}`);
+    expect(await read(FOLLOWERS, 2)).toBe(sizeInBytes);
   });
 });
 

@@ -7,7 +7,7 @@ import type { BrokerRegistration, PartitionRegistration } from '../../src/metada
 import { SimulatedClock } from '../../src/platform/clock.ts';
 import { type Logger, silentLogger } from '../../src/platform/logging/logger.ts';
 import { Fetch, type FetchAnswer, type FetchOptions, type FetchReads } from '../../src/replication/fetch.ts';
-import { FetchMemory } from '../../src/replication/fetch-memory.ts';
+import { FetchMemory, FOLLOWERS } from '../../src/replication/fetch-memory.ts';
 import type { AlteredIsr, IsrChange } from '../../src/replication/leader.ts';
 import { ParkedRequests } from '../../src/replication/parked-requests.ts';
 import { Partition } from '../../src/replication/partition.ts';
@@ -198,6 +198,7 @@ export class Replicas {
       {
         ...{ maxWaitMs: 0, minBytes: 1, maxBytes: 1024 ** 2, mayStayInFile: false },
         ...{ readsAnyReplica: false, closestReplica: undefined, throttle: undefined },
+        client: id === undefined ? 'User:alice' : FOLLOWERS,
         isolation: id === undefined ? 'highWatermark' : 'logEnd',
         follower: id === undefined ? undefined : { brokerId: id, brokerEpoch: this.brokers.get(id)?.epoch ?? -1 },
         find: () => this.get(leaderId),

@@ -1,7 +1,9 @@
 /** Share sessions on one broker, in virtual time. */
+
 import { describe, expect, it } from 'vitest';
 import { ErrorCode } from '../../protocol/errors.ts';
 import { ZERO_UUID } from '../../protocol/wire/uuid-text.ts';
+import { ShareSessions } from '../../src/share/share-sessions.ts';
 import * as api from '../support/apis.ts';
 import { ACCEPT, partitionsOf } from '../support/share-member.ts';
 import { Scene, TOPIC } from './scene.ts';
@@ -79,6 +81,33 @@ describe('sessions', () => {
       await a.acknowledge({}, { shareSessionEpoch: -1 });
       expect((await b.fetch()).errorCode).toBe(ErrorCode.NONE);
     }));
+
+  it('of one connection cannot take all slots', () =>
+    Scene.of({ broker: { 'group.share.max.share.sessions': '10' } }, async (scene) => {
+      const member = await scene.member();
+      const errors = [];
+      for (let i = 0; i < 10; i++)
+        errors.push((await member.fetch({ memberId: `m${i}`, shareSessionEpoch: 0 })).errorCode);
+      expect(errors.indexOf(ErrorCode.SHARE_SESSION_LIMIT_REACHED)).toBe(8);
+    }));
+
+  it('of one client leave slots and partitions to others', () => {
+    const sessions = new ShareSessions({ maxSessions: 100, onOpen: () => {}, onEnd: () => {} });
+    const partitions = Array.from({ length: 20_000 }, (_, partition) => ({ topicId: 't', partition }));
+    const open = (client: string, memberId: string, added = partitions): void =>
+      sessions.update(
+        sessions.open({ groupId: 'g', memberId }, client, () => () => {}),
+        added,
+        [],
+      );
+    for (const added of [partitions, []]) {
+      expect(() => {
+        for (let i = 0; i < 100; i++) open('mallory', `${added.length}-${i}`, added);
+      }).toThrow(expect.objectContaining({ error: 'SHARE_SESSION_LIMIT_REACHED' }));
+    }
+    expect([sessions.size, sessions.partitions]).toEqual([80, 400_000]);
+    open('alice', 'a');
+  });
 
   it('cannot grow without limit', () =>
     Scene.of({}, async (scene) => {

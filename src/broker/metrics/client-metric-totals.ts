@@ -2,6 +2,7 @@
  * Adds up pushed client metrics: the latest value of gauges, and totals of counters, of which clients push only the
  * increase.
  */
+import { FairPool } from '../../collections/fair-pool.ts';
 import type { Measured } from './otlp-metrics.ts';
 
 /** The current value of a metric of a client instance. */
@@ -13,34 +14,28 @@ export interface ClientSample {
   readonly value: number;
 }
 
-/** Further series are ignored, since any client could create any number. */
+/** Series beyond a client's share are ignored, since any client could create any number. */
 const MOST_SERIES = 100_000;
 const MAX_SERIES_BYTES = 128 * 1024 * 1024;
 
 export class ClientMetricTotals {
   readonly #byInstance = new Map<string, Map<string, ClientSample>>();
-  #series = 0;
-  #bytes = 0;
+  readonly #memory = new FairPool(MAX_SERIES_BYTES);
 
-  add(clientInstanceId: string, measured: readonly Measured[]): void {
+  add(clientInstanceId: string, owner: string, measured: readonly Measured[]): void {
     const ofInstance = this.#byInstance.get(clientInstanceId) ?? new Map<string, ClientSample>();
     this.#byInstance.set(clientInstanceId, ofInstance);
     for (const { name, kind, isDelta, attributes, value } of measured) {
       const key = JSON.stringify([name, ...[...attributes].sort()]);
       const before = ofInstance.get(key);
-      if (before === undefined) {
-        if (this.#series >= MOST_SERIES || this.#bytes + bytesOf(key) > MAX_SERIES_BYTES) continue;
-        this.#series++;
-        this.#bytes += bytesOf(key);
-      }
+      if (before === undefined && !this.#memory.tryTake(owner, bytesOf(key))) continue;
       const total = isDelta ? (before?.value ?? 0) + value : value;
       ofInstance.set(key, { clientInstanceId, name, kind, attributes, value: total });
     }
   }
 
-  forget(clientInstanceId: string): void {
-    this.#series -= this.#byInstance.get(clientInstanceId)?.size ?? 0;
-    for (const key of this.#byInstance.get(clientInstanceId)?.keys() ?? []) this.#bytes -= bytesOf(key);
+  forget(clientInstanceId: string, owner: string): void {
+    for (const key of this.#byInstance.get(clientInstanceId)?.keys() ?? []) this.#memory.release(owner, bytesOf(key));
     this.#byInstance.delete(clientInstanceId);
   }
 
@@ -49,7 +44,7 @@ export class ClientMetricTotals {
   }
 }
 
-/** A series has its name and attributes twice: in its key and in its sample. */
+/** A series has its name and attributes twice: in its key and in its sample. The minimum limits their number. */
 function bytesOf(key: string): number {
-  return 4 * key.length;
+  return Math.max(4 * key.length, Math.ceil(MAX_SERIES_BYTES / MOST_SERIES));
 }

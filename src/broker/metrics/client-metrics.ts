@@ -9,6 +9,7 @@ import { KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import { compressionType, decompress } from '../../../protocol/records/compression.ts';
 import { crc32c } from '../../../protocol/records/crc32c.ts';
 import { ZERO_UUID } from '../../../protocol/wire/uuid-text.ts';
+import { FairPool } from '../../collections/fair-pool.ts';
 import { keptCopy } from '../../collections/kept-copy.ts';
 import { type ClientMetricsSubscription, clientMetricsSubscription } from '../../config/client-metrics-config.ts';
 import { PatternError } from '../../config/pattern-matcher.ts';
@@ -38,6 +39,8 @@ const MOST_KEPT_BYTES = 64 * 1024 * 1024;
 const LAST_COMPRESSION_TYPE = 4;
 
 interface Instance extends InstanceSubscription {
+  /** Whose share of the instances, stored pushes and series it uses. */
+  readonly owner: string;
   readonly madeFor: ReadonlyMap<string, ClientMetricsSubscription>;
   lastGetMs: number;
   lastPushMs: number;
@@ -70,7 +73,8 @@ export class ClientMetrics {
   readonly #reported = new WeakSet<ClientMetricsSubscription>();
   /** The least recently heard of first. */
   readonly #instances = new Map<string, Instance>();
-  #keptBytes = 0;
+  readonly #slots = new FairPool(MOST_INSTANCES);
+  readonly #keptBytes = new FairPool(MOST_KEPT_BYTES);
   readonly #totals = new ClientMetricTotals();
   #decode: typeof decodeMetrics | undefined;
 
@@ -101,7 +105,7 @@ export class ClientMetrics {
     this.#decode = decode;
     for (const [id, metrics] of this.latest()) {
       try {
-        this.#totals.add(id, decode(metrics));
+        this.#totals.add(id, this.#instances.get(id)!.owner, decode(metrics));
       } catch {
         // The push was not decoded when it arrived, so its client was not informed. Its next one will be refused.
       }
@@ -113,7 +117,7 @@ export class ClientMetrics {
     for (const [id, { last }] of this.#instances) if (last !== null) yield [id, last];
   }
 
-  /** Throws THROTTLING_QUOTA_EXCEEDED if the client asks again too early. */
+  /** Throws THROTTLING_QUOTA_EXCEEDED if the client asks again too early, or has too many instances. */
   async subscribe(askedId: string, client: ClientDescription): Promise<InstanceSubscription> {
     const id = askedId === ZERO_UUID ? randomUuid(this.#options.random) : askedId;
     const instance = await this.#instance(id, client);
@@ -135,11 +139,12 @@ export class ClientMetrics {
     this.#check(push, instance);
     instance.isTerminating = terminating;
     instance.lastError = null;
-    if (push.metrics.length === 0) return;
+    // Its connection may have closed meanwhile. Nothing would release the memory then.
+    if (push.metrics.length === 0 || this.#instances.get(id) !== instance) return;
     try {
       const maxBytes = this.maxBytes * MOST_EXPANSION;
       const metrics = decompress(compressionType(push.compressionType), push.metrics, { maxBytes });
-      if (this.#decode !== undefined) this.#totals.add(id, this.#decode(metrics));
+      if (this.#decode !== undefined) this.#totals.add(id, instance.owner, this.#decode(metrics));
       this.#keep(instance, metrics);
     } catch (cause) {
       const { message } = toKafkaError(cause);
@@ -180,14 +185,9 @@ export class ClientMetrics {
   }
 
   #keep(instance: Instance, metrics: Buffer): void {
-    this.#keptBytes += metrics.length - (instance.last?.length ?? 0);
+    this.#keptBytes.release(instance.owner, instance.last?.length ?? 0);
     // Copied: uncompressed metrics are part of the request's buffer, which would stay in memory.
-    instance.last = keptCopy(metrics);
-    for (const each of this.#instances.values()) {
-      if (this.#keptBytes <= MOST_KEPT_BYTES) break;
-      this.#keptBytes -= each.last?.length ?? 0;
-      each.last = null;
-    }
+    instance.last = this.#keptBytes.tryTake(instance.owner, metrics.length) ? keptCopy(metrics) : null;
   }
 
   /**
@@ -197,17 +197,22 @@ export class ClientMetrics {
     const subscriptions = this.#current();
     const isCurrent = this.#instances.get(id)?.madeFor === subscriptions;
     const matching = isCurrent ? [] : await this.#matching(subscriptions, id, client);
-    const known = this.#instances.get(id);
-    this.#instances.delete(id);
-    const disregard = known?.disregard ?? client.onDisconnect(() => this.#forget(id));
-    const instance = known?.madeFor === subscriptions ? known : made(id, matching, subscriptions, known, disregard);
-    instance.heardMs = this.#options.clock.monotonic();
-    this.#instances.set(id, instance);
+    const nowMs = this.#options.clock.monotonic();
     for (const [oldest, { heardMs, pushIntervalMs }] of this.#instances) {
-      const silenceMs = Math.max(pushIntervalMs * SILENT_INTERVALS, SHORTEST_SILENCE_MS);
-      if (this.#instances.size <= MOST_INSTANCES && instance.heardMs - heardMs < silenceMs) break;
+      if (oldest === id) continue;
+      if (nowMs - heardMs < Math.max(pushIntervalMs * SILENT_INTERVALS, SHORTEST_SILENCE_MS)) break;
       this.#forget(oldest);
     }
+    const known = this.#instances.get(id);
+    if (known === undefined && !this.#slots.tryTake(client.poolClient)) {
+      const message = `this client has used up its share of the broker's ${MOST_INSTANCES} telemetry instances`;
+      throw new KafkaError('THROTTLING_QUOTA_EXCEEDED', message);
+    }
+    this.#instances.delete(id);
+    const disregard = known?.disregard ?? client.onDisconnect(() => this.#forget(id));
+    const instance = known?.madeFor === subscriptions ? known : made(id, client.poolClient, matching, subscriptions, known, disregard);
+    instance.heardMs = nowMs;
+    this.#instances.set(id, instance);
     return instance;
   }
 
@@ -238,9 +243,10 @@ export class ClientMetrics {
   #forget(id: string): void {
     const instance = this.#instances.get(id);
     if (instance === undefined) return;
-    this.#keptBytes -= instance.last?.length ?? 0;
+    this.#slots.release(instance.owner);
+    this.#keptBytes.release(instance.owner, instance.last?.length ?? 0);
     this.#instances.delete(id);
-    this.#totals.forget(id);
+    this.#totals.forget(id, instance.owner);
     instance.disregard();
   }
 
@@ -271,6 +277,7 @@ export class ClientMetrics {
 
 function made(
   id: string,
+  owner: string,
   matching: readonly ClientMetricsSubscription[],
   subscriptions: ReadonlyMap<string, ClientMetricsSubscription>,
   before: Instance | undefined,
@@ -289,6 +296,7 @@ function made(
     subscriptionId: crc32c(Buffer.from(JSON.stringify([id, requested, pushIntervalMs]))) | 0,
     pushIntervalMs,
     metrics: requested,
+    owner: before?.owner ?? owner,
     madeFor: subscriptions,
     lastGetMs: Number.NEGATIVE_INFINITY,
     lastPushMs: Number.NEGATIVE_INFINITY,

@@ -3,7 +3,7 @@
 import type { RequestHeader } from '../../../protocol/headers.ts';
 import type { ClientSession, RequestContext } from '../../handlers/request-context.ts';
 import type { AnswerTurn, Connection } from '../../net/connection.ts';
-import type { Principal } from '../../security/principal.ts';
+import { type Principal, principalName } from '../../security/principal.ts';
 import type { RequestQuota } from '../../security/quotas/request-quota.ts';
 import type { RequestStats } from '../metrics/request-stats.ts';
 
@@ -23,7 +23,11 @@ export type PrincipalOf = (connection: Connection) => Principal;
 const peers = new WeakMap<Connection, Peer>();
 
 function peerOf(connection: Connection, principalOf: PrincipalOf): Peer {
-  return peers.get(connection) ?? introduce(connection, principalOf(connection), null);
+  const known = peers.get(connection);
+  if (known !== undefined) return known;
+  const principal = principalOf(connection);
+  if (connection.securityProtocol === 'SSL') connection.admit(principalName(principal));
+  return introduce(connection, principal, null);
 }
 
 /** Sets the principal of a connection before its first request, if more is known than `PrincipalOf` can tell. */

@@ -15,7 +15,7 @@ import type { Clock } from '../../platform/clock.ts';
 import type { Logger } from '../../platform/logging/logger.ts';
 import { networkOf } from '../../platform/network/ip-address.ts';
 import { isPromise } from '../../platform/sync-promise.ts';
-import { ANONYMOUS } from '../../security/principal.ts';
+import { ANONYMOUS, principalName } from '../../security/principal.ts';
 import { MAX_PENDING_LOGINS_PER_NETWORK } from '../../security/sasl/mechanism.ts';
 import { enabledMechanisms } from '../../security/sasl/mechanisms.ts';
 import { MetadataCredentials, type MetadataCredentialsOptions } from '../../security/sasl/scram-credentials.ts';
@@ -121,7 +121,7 @@ export class SaslListener {
       onAuthenticated: (authenticated) => {
         this.#count(authenticated);
         peer.principal = authenticated.principal;
-        connection.admit();
+        connection.admit(principalName(authenticated.principal));
       },
       onRefused: (reason) => {
         this.#countFailure(session);

@@ -1,5 +1,5 @@
 import type { Sandbox } from '../../platform/workers/sandbox.ts';
-import type { RequestContext } from '../request-context.ts';
+import { poolClientOf, type RequestContext } from '../request-context.ts';
 import { matcherFor } from './client-patterns.ts';
 
 /**
@@ -15,6 +15,7 @@ export function clientDescription(context: RequestContext, broker: { readonly sa
     client_source_address: clientHost.slice(1),
     client_source_port: String(clientPort),
     match: matcherFor(broker, context, 'java'),
+    poolClient: poolClientOf(context),
     onDisconnect: (callback: () => void) => context.onDisconnect(callback),
   };
 }

@@ -31,6 +31,8 @@ export interface AppendInfo {
  * reports an exception: the records are written, and other appends are not affected.
  */
 export interface AppendListener {
+  /** See `RunOptions.client`. Read only if the batches need a worker thread. */
+  readonly client?: string;
   appended(info: AppendInfo): void;
   refused(error: unknown): void;
 }

@@ -52,6 +52,8 @@ export interface PreparationOptions {
   readonly executor: Executor;
   /** Aborted when the log closes. */
   readonly signal: () => AbortSignal;
+  /** See `RunOptions.client`. */
+  readonly sender?: { readonly client?: string };
 }
 
 export class Preparation {
@@ -67,7 +69,11 @@ export class Preparation {
     return placed === undefined ? undefined : new Preparation(input, placed === 'here', options);
   }
 
-  private constructor(input: PreparationInput, isSmall: boolean, { executor, signal: getSignal }: PreparationOptions) {
+  private constructor(
+    input: PreparationInput,
+    isSmall: boolean,
+    { executor, signal: getSignal, sender }: PreparationOptions,
+  ) {
     this.#config = input.config;
     const keep = (made: Prepared): void => {
       this.#records = bufferOf(made === 'unchanged' ? input.records : made);
@@ -85,7 +91,7 @@ export class Preparation {
       }
     }
     const signal = getSignal();
-    this.done = runElsewhere(preparation, input, executor, signal).then(keep, (error) => {
+    this.done = runElsewhere(preparation, input, executor, signal, sender?.client).then(keep, (error) => {
       if (!signal.aborted) this.#failure = failureOf(error, input.name);
     });
   }

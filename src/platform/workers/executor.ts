@@ -39,6 +39,8 @@ export function runToEnd<T>(steps: Generator<Wait | undefined, T>): T {
 }
 
 export interface RunOptions {
+  /** Clients take turns when their jobs wait for a thread. Jobs without one count as those of a single client. */
+  readonly client?: string | undefined;
   /** Cancels a job that has not begun, and ignores the result of one that has. */
   readonly signal?: AbortSignal | undefined;
   /** For jobs that take seconds: uses a separate thread, so that short jobs do not wait. */

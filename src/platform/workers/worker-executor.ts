@@ -41,10 +41,13 @@ export class WorkerExecutor implements Executor {
   readonly #all = new Set<WorkerThread>();
   /** Idle threads with the timers that end them, the most recently used last. */
   readonly #idle = new Map<WorkerThread, NodeJS.Timeout>();
-  readonly #waiting = new Set<Waiting>();
+  /** By client, in the order of their turns. No set is empty. */
+  readonly #waiting = new Map<string, Set<Waiting>>();
   #running = 0;
   /** Resolves when all large jobs have ended. */
   #largeDone: Promise<unknown> = Promise.resolve();
+  /** The last large job of each client that has one. Never rejects. */
+  readonly #lastLarge = new Map<string, Promise<unknown>>();
   #isClosed = false;
 
   constructor(options: WorkerExecutorOptions) {
@@ -58,11 +61,15 @@ export class WorkerExecutor implements Executor {
   }
 
   async run<Input, Output>(job: Job<Input, Output>, input: Input, options: RunOptions = {}): Promise<Output> {
-    const { signal, isLong = false, isLarge = false } = options;
+    const { client = '', signal, isLong = false, isLarge = false } = options;
     signal?.throwIfAborted();
     if (this.#isClosed) throw closed(job.name);
-    if (isLarge) return abandonable(this.#runLarge(job, input, signal), signal);
-    const thread = isLong ? this.#take() : await this.#turn(signal);
+    if (isLarge)
+      return abandonable(
+        this.#afterOwnLarge(client, () => this.#runLarge(job, input, signal)),
+        signal,
+      );
+    const thread = isLong ? this.#take() : await this.#turn(client, signal);
     if (this.#isClosed) throw closed(job.name);
     const running = thread.run(job, input).finally(() => (isLong ? this.#free(thread) : this.#next(thread)));
     return abandonable(running, signal);
@@ -70,11 +77,22 @@ export class WorkerExecutor implements Executor {
 
   async close(): Promise<void> {
     this.#isClosed = true;
-    for (const { reject } of this.#waiting) reject(closed('a job'));
+    for (const jobs of this.#waiting.values()) for (const { reject } of jobs) reject(closed('a job'));
     this.#waiting.clear();
     for (const timer of this.#idle.values()) clearTimeout(timer);
     this.#idle.clear();
     await Promise.all([...this.#all].map((thread) => thread.end(closed('a job'))));
+  }
+
+  /** Only one large job of each client is in the shared queue. */
+  #afterOwnLarge<Output>(client: string, run: () => Promise<Output>): Promise<Output> {
+    const done = this.#lastLarge.get(client)?.then(run) ?? run();
+    const forget = (): void => {
+      if (this.#lastLarge.get(client) === ended) this.#lastLarge.delete(client);
+    };
+    const ended = done.then(forget, forget);
+    this.#lastLarge.set(client, ended);
+    return done;
   }
 
   /** Runs the job after all earlier large ones. */
@@ -94,15 +112,18 @@ export class WorkerExecutor implements Executor {
   }
 
   /** Resolves with a thread when it is the job's turn. */
-  #turn(signal: AbortSignal | undefined): Promise<WorkerThread> {
+  #turn(client: string, signal: AbortSignal | undefined): Promise<WorkerThread> {
     return new Promise((resolve, reject) => {
       if (this.#running < this.#threads) {
         resolve(this.#take());
         this.#running++;
         return;
       }
+      const jobs = this.#waiting.get(client) ?? new Set();
       const abort = (): void => {
-        if (this.#waiting.delete(waiting)) reject(signal?.reason);
+        if (!jobs.delete(waiting)) return;
+        if (jobs.size === 0) this.#waiting.delete(client);
+        reject(signal?.reason);
       };
       const waiting: Waiting = {
         start: (thread) => {
@@ -112,19 +133,23 @@ export class WorkerExecutor implements Executor {
         reject,
       };
       signal?.addEventListener('abort', abort, { once: true });
-      this.#waiting.add(waiting);
+      this.#waiting.set(client, jobs.add(waiting));
     });
   }
 
   /** A short job has ended. Starts the next one. */
   #next(thread: WorkerThread): void {
     this.#free(thread);
-    const [waiting] = this.#waiting;
-    if (waiting === undefined) {
+    const [first] = this.#waiting;
+    if (first === undefined) {
       this.#running--;
       return;
     }
-    this.#waiting.delete(waiting);
+    const [client, jobs] = first;
+    const waiting = jobs.values().next().value!;
+    jobs.delete(waiting);
+    this.#waiting.delete(client);
+    if (jobs.size > 0) this.#waiting.set(client, jobs);
     try {
       waiting.start(this.#take());
     } catch (error) {

@@ -166,7 +166,8 @@ it('reads stay within half of the memory of fetches, and give it back', async ()
   for (const partition of partitions) await world.tiered(partition);
   world.store.faults.latencyMs = 1000;
   await world.fetch(partitions.map(() => 0));
-  expect(await world.metric('samsa_network_fetched_bytes')).toBe(4000);
+  // Three reads of 1,000 bytes. The fourth is left for other clients.
+  expect(await world.metric('samsa_network_fetched_bytes')).toBe(3000);
   await world.run(20_000);
   expect(await world.metric('samsa_network_fetched_bytes')).toBe(0);
 });
