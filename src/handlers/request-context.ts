@@ -1,5 +1,6 @@
 import { poolClient } from '../collections/fair-pool.ts';
 import type { SecurityProtocol } from '../config/listeners/listeners.ts';
+import { networkOf } from '../platform/network/ip-address.ts';
 import type { AccessDecision } from '../security/authorizer.ts';
 import { type Principal, principalName } from '../security/principal.ts';
 import type { RequestQuota } from '../security/quotas/request-quota.ts';
@@ -54,7 +55,7 @@ export interface RequestContext {
 
 /** The key under which shared pools count what the request's client uses. */
 export function poolClientOf({ principal, clientHost }: Pick<RequestContext, 'principal' | 'clientHost'>): string {
-  return poolClient(principalName(principal), clientHost.slice(1));
+  return poolClient(principalName(principal), networkOf(clientHost.slice(1)));
 }
 
 /** The context of a request inside another one. */

@@ -1,7 +1,9 @@
 /** Decides which new connections are served, and when. Corresponds to Kafka's `ConnectionQuotas` (KIP-402, KIP-612). */
+
 import { FairPool } from '../collections/fair-pool.ts';
 import { SampledRate, type Windows } from '../collections/sampled-rate.ts';
 import type { Clock, Timer } from '../platform/clock.ts';
+import { networkOf } from '../platform/network/ip-address.ts';
 import { isForNodes, type ListenerConfig } from './connection.ts';
 import { type ConnectionLimits, defaultNetLimits } from './limits.ts';
 
@@ -35,9 +37,9 @@ interface Listener {
   readonly rate: SampledRate;
   /** In order of arrival. The first one waits for its delay. */
   readonly line: NewConnection[];
-  /** The places in `line`, by address. */
+  /** The places in `line`, by network (`networkOf`). */
   readonly waiting: FairPool;
-  /** By address. */
+  /** By network. */
   readonly open: FairPool;
 }
 
@@ -45,8 +47,10 @@ export class ConnectionQuotas {
   limits: ConnectionLimits;
   readonly #options: ConnectionQuotasOptions;
   readonly #listeners = new Map<string, Listener>();
-  /** By address. */
+  /** By network. */
   readonly #open = new FairPool(0);
+  /** For `max.connections.per.ip`, which counts single addresses. */
+  readonly #openOfIp = new FairPool(Number.POSITIVE_INFINITY);
   readonly #rate: SampledRate;
   /** Connections that wait for a timer, with the name of their listener. */
   readonly #held = new Map<NewConnection, { readonly listener: string; readonly timer: Timer }>();
@@ -68,7 +72,7 @@ export class ConnectionQuotas {
       open: new FairPool(0),
     };
     this.#listeners.set(config.name, listener);
-    if (!listener.waiting.tryTake(connection.ip)) {
+    if (!listener.waiting.tryTake(networkOf(connection.ip))) {
       connection.refuse('too many connections wait because of max.connection.creation.rate');
     } else if (listener.line.push(connection) === 1) {
       this.#serveLine(listener);
@@ -79,7 +83,7 @@ export class ConnectionQuotas {
   stop(name: string): void {
     const stopped = this.#listeners.get(name);
     const waiting = new Set(stopped?.line.splice(0));
-    for (const { ip } of waiting) stopped?.waiting.release(ip);
+    for (const { ip } of waiting) stopped?.waiting.release(networkOf(ip));
     for (const [connection, { listener, timer }] of this.#held) {
       if (listener !== name) continue;
       timer.cancel();
@@ -121,7 +125,7 @@ export class ConnectionQuotas {
 
   #decide(connection: NewConnection, listener: Listener): void {
     const { ip } = connection;
-    listener.waiting.release(ip);
+    listener.waiting.release(networkOf(ip));
     const throttleMs = this.#options.addressThrottleMs(ip);
     if (throttleMs > 0) {
       // One address must not use up the rate of the others. The wait slows down its next attempt.
@@ -151,7 +155,7 @@ export class ConnectionQuotas {
   #refusal(ip: string, { config, open }: Listener): string | null {
     const { maxConnections, maxConnectionsPerIp, maxConnectionsPerIpOverrides, ofListeners } = this.limits;
     const ofIp = maxConnectionsPerIpOverrides?.get(ip) ?? maxConnectionsPerIp;
-    if (this.#open.heldBy(ip) >= ofIp) return `max.connections.per.ip of ${ofIp} is reached`;
+    if (this.#openOfIp.heldBy(ip) >= ofIp) return `max.connections.per.ip of ${ofIp} is reached`;
     const ofListener = ofListeners?.get(config.name)?.maxConnections;
     if (ofListener !== undefined && open.used >= ofListener) {
       return `listener.name.${config.name.toLowerCase()}.max.connections of ${ofListener} is reached`;
@@ -162,12 +166,14 @@ export class ConnectionQuotas {
     if (ofIp < defaultNetLimits.maxConnectionsPerIp) return null;
     this.#open.capacity = Math.min(maxConnections, this.#options.maxDescriptors ?? maxConnections);
     open.capacity = ofListener ?? Number.POSITIVE_INFINITY;
-    if (this.#open.available(ip) > 0 && open.available(ip) > 0) return null;
+    const network = networkOf(ip);
+    if (this.#open.available(network) > 0 && open.available(network) > 0) return null;
     return 'its address has used up its share of max.connections or of ulimit -n; raise them, or set max.connections.per.ip';
   }
 
   #count(ip: string, listener: Listener, change: number): void {
-    this.#open.take(ip, change);
-    listener.open.take(ip, change);
+    this.#openOfIp.take(ip, change);
+    this.#open.take(networkOf(ip), change);
+    listener.open.take(networkOf(ip), change);
   }
 }

@@ -2,7 +2,7 @@ import { FrameSplitter } from '../../protocol/wire/frame-splitter.ts';
 import { poolClient } from '../collections/fair-pool.ts';
 import { keptCopy } from '../collections/kept-copy.ts';
 import type { Timer } from '../platform/clock.ts';
-import { javaAddress } from '../platform/network/ip-address.ts';
+import { javaAddress, networkOf } from '../platform/network/ip-address.ts';
 import type { Receiver, Socket } from '../platform/network/network.ts';
 import { isForNodes, type ListenerConfig } from './connection.ts';
 import type { ConnectionPorts } from './connection-ports.ts';
@@ -76,7 +76,7 @@ export class RequestReader implements Receiver, MemoryWaiter {
     this.#admittedMemory = isForNodes(config) ? ports.nodeMemory : ports.memory;
     this.#memory = unauthenticatedFrameMaxBytes === undefined ? this.#admittedMemory : ports.unauthenticatedMemory;
     this.socket = open(this);
-    this.#client = javaAddress(this.socket.remoteAddress ?? '');
+    this.#client = networkOf(javaAddress(this.socket.remoteAddress ?? ''));
     if (unauthenticatedFrameMaxBytes !== undefined) {
       this.#loginTimer = ports.clock.after(LOGIN_MS, () =>
         listener.refuse(`the client has not authenticated within ${LOGIN_MS} ms`),

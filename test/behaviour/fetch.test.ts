@@ -302,3 +302,15 @@ describe('offsets of leader epochs', () => {
     expect(await ask(99)).toMatchObject({ errorCode: 0, leaderEpoch: -1, endOffset: -1 });
   });
 });
+
+it('a client that poses as a follower gets only its share of the fetch sessions', async () => {
+  const samsa = await startTestBroker({
+    'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+    'max.incremental.fetch.session.cache.slots': '10',
+  });
+  const client = await samsa.connect();
+  const request = { replicaId: 2, sessionEpoch: 0, topics: [{ topic: 'orders', partitions: [{ partition: 0 }] }] };
+  const sessionIds = [];
+  for (let i = 0; i < 10; i++) sessionIds.push((await client.request(api.fetch, 12, request)).sessionId);
+  expect(sessionIds.indexOf(0)).toBe(8);
+});

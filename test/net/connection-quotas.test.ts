@@ -105,6 +105,12 @@ it.each([
   expect(admitted).toHaveLength(181);
 });
 
+it('the addresses of an IPv6 /64 have one share', () => {
+  const { connect, admitted } = withLimits({ maxConnections: 100 });
+  for (let i = 0; i < 100; i++) connect(1, clients, `2001:db8:0:0:0:0:0:${i}`);
+  expect(admitted).toHaveLength(80);
+});
+
 it('max.connections.per.ip replaces the dynamic share', () => {
   const { connect, admitted } = withLimits({ maxConnections: 100, maxConnectionsPerIp: 100 });
   connect(100);

@@ -14,8 +14,8 @@ import { type SnapshotRegistry, TimelineMap } from './timeline.ts';
 const LOADED = 'state loaded from the log';
 const UNKNOWN_CLIENT = 'an unknown client';
 const NO_PRODUCER_ID = -1;
-/** A record's entries in the timeline structures of its shard and of the ledger. */
-const RECORD_BYTES = 400;
+/** A record's entries in the timeline structures of its shard and of the ledger. ADR 0078 has measurements. */
+const RECORD_BYTES = 600;
 /** For growth, a client may hold this multiple of what stays free: 89 % of the budget instead of 80 %. */
 const GROWTH_SHARE_OF_FREE = 8;
 const LONGEST_PLAIN_KEY = 128;

@@ -32,7 +32,7 @@ export function addressBytes(address: string): Buffer {
 
 /** The range of addresses that a single client may own: for IPv6 a whole /64. Expects the form of `javaAddress`. */
 export function networkOf(address: string): string {
-  return address.split(':', GROUPS / 2).join(':');
+  return address.includes(':') ? address.split(':', GROUPS / 2).join(':') : address;
 }
 
 /** Whether a host (without brackets) is an address, not a name. */
