@@ -182,7 +182,7 @@ describe('a client that has used up its share', () => {
     const { count } = await fill(mallory, commit);
     const groupsNames = Array.from({ length: count }, (_, i) => `fill-${i}`);
     await mallory.request(api.deleteGroups, 2, { groupsNames });
-    expect((await fill(mallory, commit)).count).toBe(count);
+    expect(await fill(mallory, commit)).toEqual({ count, errorCode: ErrorCode.INVALID_COMMIT_OFFSET_SIZE });
   });
 });
 

@@ -30,7 +30,7 @@ test.each([
     if (frame.length < 100) connection.admit(frame.toString());
     return frame[0] === 0 ? held.handler(frame) : [Buffer.from('done')];
   };
-  const limits = { queuedMaxRequestBytes: 2_000_000, socketRequestMaxBytes: 1_000_000 };
+  const limits = { queuedMaxRequestBytes: 25_000_000, socketRequestMaxBytes: 3_000_000 };
   const listeners = [plaintext, { ...plaintext, name: 'BROKERS', isOnlyForBrokers: true }];
   // Time stands still, so no stalled request is closed.
   const { bound, server } = await startServer(handler, { limits, listeners, clock: new StoppedClock() });
@@ -40,12 +40,12 @@ test.each([
     await client.text();
     return client;
   };
-  // Each takes a large part of the overdraft, and is never answered.
-  for (let i = 0; i < 40; i++) (await connect(0, 'User:mallory')).send(framed(Buffer.alloc(900_000)));
-  while (server.queuedRequestBytes < 10_000_000) await nextTurn();
+  // These are never answered, so one of them keeps the overdraft for large requests.
+  for (let i = 0; i < 12; i++) (await connect(0, 'User:mallory')).send(framed(Buffer.alloc(2_900_000)));
+  while (server.queuedRequestBytes < 20_000_000) await nextTurn();
   const other = await connect(listener, principal);
-  for (let i = 0; i < 20; i++) {
-    other.send(framed(Buffer.alloc(200_000, 1)));
+  for (let i = 0; i < 3; i++) {
+    other.send(framed(Buffer.alloc(2_900_000, 1)));
     expect(await other.text()).toBe('done');
   }
 });
