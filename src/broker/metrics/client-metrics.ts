@@ -210,7 +210,8 @@ export class ClientMetrics {
     }
     this.#instances.delete(id);
     const disregard = known?.disregard ?? client.onDisconnect(() => this.#forget(id));
-    const instance = known?.madeFor === subscriptions ? known : made(id, client.poolClient, matching, subscriptions, known, disregard);
+    const instance =
+      known?.madeFor === subscriptions ? known : made(id, client.poolClient, matching, subscriptions, known, disregard);
     instance.heardMs = nowMs;
     this.#instances.set(id, instance);
     return instance;
