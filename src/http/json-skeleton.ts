@@ -7,17 +7,18 @@ import { Char, type IsKept, MAX_PATH_LENGTH } from './json-text.ts';
 const SCALAR = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?|true|false|null/y;
 const ESCAPE = /\\(?:["\\/bfnrt]|u[\da-fA-F]{4})/y;
 
-export interface Skeleton {
-  /** The JSON with `0` in place of the kept objects and arrays. */
-  readonly text: string;
-  /** The number of values in `text`. */
+/** Limits outside of the kept values. */
+export interface JsonLimits {
   readonly values: number;
-  /** The number of different property names in `text`, counted up to one more than `maxNames`. */
+  /** Different property names. */
   readonly names: number;
 }
 
-/** Throws `SyntaxError` exactly if `JSON.parse` does. */
-export function skeletonOf(json: string, isKept: IsKept, maxNames: number): Skeleton {
+/**
+ * Returns the JSON with `0` in place of the kept objects and arrays, or undefined as soon as it exceeds a limit. Otherwise it
+ * throws `SyntaxError` exactly if `JSON.parse` does.
+ */
+export function skeletonOf(json: string, isKept: IsKept, limits: JsonLimits): string | undefined {
   /** The closing character of each open object or array. */
   const closers = new Uint8Array(json.length);
   /** Ends at a kept value. */
@@ -32,7 +33,7 @@ export function skeletonOf(json: string, isKept: IsKept, maxNames: number): Skel
     const end = afterString(json, start);
     if (keptDepth < 0) {
       const raw = json.slice(start + 1, end - 1);
-      if (names.size <= maxNames) names.add(raw);
+      names.add(raw);
       path[depth - 1] = raw.includes('\\') ? String(JSON.parse(`"${raw}"`)) : raw;
     }
     return afterSpace(json, after(json, afterSpace(json, end), Char.COLON));
@@ -40,7 +41,7 @@ export function skeletonOf(json: string, isKept: IsKept, maxNames: number): Skel
 
   for (let at = afterSpace(json, 0); ; ) {
     const char = json.charCodeAt(at);
-    if (keptDepth < 0) values++;
+    if (keptDepth < 0 && (++values > limits.values || names.size > limits.names)) return undefined;
     if (char === Char.BRACE || char === Char.BRACKET) {
       if (keptDepth < 0 && depth <= MAX_PATH_LENGTH && isKept(path)) {
         keptDepth = depth;
@@ -64,7 +65,7 @@ export function skeletonOf(json: string, isKept: IsKept, maxNames: number): Skel
     }
     if (depth === 0) {
       if (at < json.length) throw unexpected(at);
-      return { text: [...parts, json.slice(copied)].join('0'), values, names: names.size };
+      return [...parts, json.slice(copied)].join('0');
     }
     at = afterSpace(json, at + 1);
     if (closers[depth - 1] === Char.END_BRACE) at = afterName(at);

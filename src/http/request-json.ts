@@ -43,10 +43,10 @@ export function parseRequestJson(text: string, isKept?: IsKept): unknown {
 /** The text without its record data, if the rest is cheap to parse. */
 function checkedSkeleton(json: string, isKept: IsKept = () => false): string {
   const scale = Math.ceil(json.length / LENGTH_OF_LIMITS);
-  const [maxValues, maxNames] = [scale * MAX_VALUES, scale * MAX_NAMES];
-  const { text, values, names } = skeletonOf(json, isKept, maxNames);
-  if (values <= maxValues && names <= maxNames) return text;
-  const excess = values > maxValues ? `${maxValues} values` : `${maxNames} different property names`;
+  const limits = { values: scale * MAX_VALUES, names: scale * MAX_NAMES };
+  const skeleton = skeletonOf(json, isKept, limits);
+  if (skeleton !== undefined) return skeleton;
+  const excess = `${limits.values} values or ${limits.names} different property names`;
   throw new InvalidJsonRequest(`the JSON has more than ${excess} outside of record data; send smaller requests`);
 }
 

@@ -7,6 +7,7 @@ import { isJsonValue } from '../../src/http/json-values.ts';
 import { parseRequestJson } from '../../src/http/request-json.ts';
 import { JSON_SHAPES } from '../fuzz/corpus/hostile.ts';
 
+const NO_LIMITS = { values: Infinity, names: Infinity };
 const SHAPES = ['many keys', 'many objects', 'white space', 'deep nesting'] as const;
 
 function succeeds(work: () => unknown): boolean {
@@ -29,23 +30,22 @@ test('skeletonOf accepts the same texts as JSON.parse', () => {
       text = text.slice(0, at) + inserted + text.slice(at + removed);
     }
     const isJson = succeeds(() => JSON.parse(text));
-    for (const isKept of [true, false]) expect(succeeds(() => skeletonOf(text, () => isKept, 0))).toBe(isJson);
+    for (const isKept of [true, false]) expect(succeeds(() => skeletonOf(text, () => isKept, NO_LIMITS))).toBe(isJson);
   });
   fc.assert(property, { numRuns: 5000, seed: 58 });
 });
 
 test.each(['[1,]', '{"a":1,}', '[1}', '{"a":1]', '[01]', '[1.]', '["\\x"]', '["\n"]', '[1] 1', '[', '{1:1}', ''])(
   'skeletonOf refuses %j',
-  (text) => expect(() => skeletonOf(text, () => true, 0)).toThrow(SyntaxError),
+  (text) => expect(() => skeletonOf(text, () => true, NO_LIMITS)).toThrow(SyntaxError),
 );
 
 test('a skeleton leaves out the kept values, and counts the rest', () => {
   const json = '{"a": [{"v": [1, {"b": 2}]}, {"\\u0076": {} }], "v": [3]}';
-  expect(skeletonOf(json, (path) => ['a,0,v', 'a,1,v'].includes(path.join()), 10)).toEqual({
-    text: '{"a": [{"v": 0}, {"\\u0076": 0 }], "v": [3]}',
-    values: 8,
-    names: 3,
-  });
+  const within = (values: number, names: number) =>
+    skeletonOf(json, (path) => ['a,0,v', 'a,1,v'].includes(path.join()), { values, names });
+  expect(within(8, 3)).toBe('{"a": [{"v": 0}, {"\\u0076": 0 }], "v": [3]}');
+  expect([within(7, 3), within(8, 2)]).toEqual([undefined, undefined]);
 });
 
 test.each(SHAPES)('record data with %s keeps its text without being parsed', (shape) => {
