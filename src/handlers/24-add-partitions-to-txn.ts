@@ -26,6 +26,8 @@ export const addPartitionsToTxn = handler({
   request: addPartitionsToTxnRequest,
   response: addPartitionsToTxnResponse,
   access: 'byHandler',
+  // The partitions of one transaction are added all or none, so they stay together.
+  pieces: [{ entries: ['transactions'], answers: ['resultsByTransaction'] }],
 
   async handle(request, context, broker) {
     if (context.apiVersion < FIRST_VERSION_OF_BROKERS) {

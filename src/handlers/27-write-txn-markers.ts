@@ -20,6 +20,14 @@ export const writeTxnMarkers = handler({
   request: writeTxnMarkersRequest,
   response: writeTxnMarkersResponse,
   access: 'byHandler',
+  // Each piece waits for its commits, so the markers of a transaction with a few thousand partitions stay together.
+  pieces: [
+    {
+      entries: ['markers', 'topics', 'partitionIndexes'],
+      answers: ['markers', 'topics', 'partitions'],
+      fromElements: 10_000,
+    },
+  ],
 
   async handle({ markers }, context, broker) {
     const isAllowed = mayDoToCluster(broker, context, AclOperation.ALTER) || mayActAsNode(broker, context);

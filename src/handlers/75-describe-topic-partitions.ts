@@ -19,7 +19,7 @@ export const describeTopicPartitions = handler({
   response: describeTopicPartitionsResponse,
   access: 'byHandler',
 
-  handle({ topics, cursor, responsePartitionLimit }, context, broker) {
+  async handle({ topics, cursor, responsePartitionLimit }, context, broker) {
     const image = broker.image();
     const mayDescribe = (name: string): boolean => mayDoToTopic(broker, context, AclOperation.DESCRIBE, name);
     const all =
@@ -29,7 +29,9 @@ export const describeTopicPartitions = handler({
     const names = all.sort().filter((name) => cursor === null || name >= cursor.topicName);
     let room = Math.max(1, Math.min(responsePartitionLimit, broker.config.maxRequestPartitionSizeLimit));
     const answers: TopicAnswer[] = [];
+    const slices = broker.scheduler.slices().begin();
     for (const name of names) {
+      if (slices.isOver) await slices.pause();
       const first = name === cursor?.topicName ? cursor.partitionIndex : 0;
       if (room === 0) return { topics: answers, nextCursor: { topicName: name, partitionIndex: first } };
       if (!mayDescribe(name)) {

@@ -41,6 +41,22 @@ describe('a request with thousands of entries', () => {
     expect(partitions.slice(0, 4).map(({ errorCode }) => errorCode)).toEqual([0, 0, 0, 3]);
   });
 
+  it('is divided by the transaction APIs too, which would otherwise refuse over 100,000 elements', {
+    tags: 'long',
+  }, async () => {
+    const client = await (await startTestBroker()).connect();
+    const topics = [{ name: 'missing', partitionIndexes: Array.from({ length: 100_001 }, (_, i) => i) }];
+    const described = await client.request(api.describeProducers, 0, { topics });
+    const written = await client.request(api.writeTxnMarkers, 1, { markers: [{ producerId: 1, topics }] });
+    for (const responses of [described.topics, written.markers.flatMap((marker) => marker.topics)]) {
+      expect(responses.map(({ partitions }) => partitions.length)).toEqual([100_001]);
+      expect(responses[0]!.partitions.at(-1)).toMatchObject({
+        partitionIndex: 100_000,
+        errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+      });
+    }
+  });
+
   it('takes effect before the next one of its connection', async () => {
     const client = await (await startTestBroker()).connect();
     await client.request(api.createTopics, 7, orders);

@@ -1,5 +1,6 @@
 /** CreateAcls and DeleteAcls, with the checks of Kafka's `AclApis` and `AclControlManager`. */
 import { KafkaError } from '../../../protocol/errors.ts';
+import { textKey } from '../../collections/safe-keys.ts';
 import { parseAddressRange } from '../../platform/network/address-range.ts';
 import { type Random, randomUuid } from '../../platform/random.ts';
 import { MetadataVersion } from '../features.ts';
@@ -53,10 +54,11 @@ export function deleteAcls(
 ): Decision<(readonly Acl[] | KafkaError)[]> {
   const writer = new RecordWriter(state);
   const removed = new Map<string, MetadataRecord>();
+  const candidatesOf = aclIndex([...securityRecords(state).acls]);
   const answer = filters.map((filter) => {
     const error = invalidFilter(filter);
     if (error !== undefined) return new KafkaError('INVALID_REQUEST', error);
-    const matching = [...securityRecords(state).acls].filter(([, acl]) => matchesAcl(filter, acl));
+    const matching = candidatesOf(filter).filter(([, acl]) => matchesAcl(filter, acl));
     for (const [id] of matching) removed.set(id, writer.write('RemoveAccessControlEntryRecord', { id }));
     if (removed.size > MOST_REMOVED_AT_ONCE) {
       throw new KafkaError(
@@ -67,6 +69,26 @@ export function deleteAcls(
     return matching.map(([, acl]) => acl);
   });
   return { records: [...removed.values()], answer };
+}
+
+type AclEntry = readonly [id: string, acl: Acl];
+
+/** Narrows the ACLs that a filter can match by its principal or name, so that not every filter reads all ACLs. */
+function aclIndex(all: readonly AclEntry[]): (filter: AclFilter) => readonly AclEntry[] {
+  const indexBy = (field: 'principal' | 'resourceName') => {
+    const index = new Map<string, AclEntry[]>();
+    for (const entry of all) {
+      const key = textKey(entry[1][field]);
+      if (index.get(key)?.push(entry) === undefined) index.set(key, [entry]);
+    }
+    return (value: string | null) => (value === null ? all : (index.get(textKey(value)) ?? []));
+  };
+  const [withPrincipal, withName] = [indexBy('principal'), indexBy('resourceName')];
+  return ({ principal, resourceName, patternType }) => {
+    const ofPrincipal = withPrincipal(principal);
+    const ofName = withName(patternType === PatternType.MATCH ? null : resourceName);
+    return ofPrincipal.length < ofName.length ? ofPrincipal : ofName;
+  };
 }
 
 /** Throws `KafkaError` INVALID_REQUEST if the filter contains UNKNOWN. Codes of later Kafka versions match nothing. */
