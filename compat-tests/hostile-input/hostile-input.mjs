@@ -93,5 +93,6 @@ async function run(row) {
   } catch (error) {
     return { count, results, faults: [...faults, String(error)], isBroken: true };
   }
-  return { count, results, faults };
+  // An unfinished request would disturb the next rows.
+  return { count, results, faults, isBroken: results.some(({ codes }) => codes.has('waits')) };
 }

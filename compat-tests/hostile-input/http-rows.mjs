@@ -10,6 +10,8 @@ const sizes = { longNames: 240, requests: 5, entries: 10_000, jsonBytes: 4_000_0
 const queryLength = 15_000;
 const parameterLength = 500;
 const responseTimeoutMs = 60_000;
+/** A transaction waits a minute for a missing topic, and commits offsets one by one. It is only observed for this long. */
+const transactionWaitMs = 2000;
 const v2Type = 'application/vnd.kafka.json.v2+json';
 const registryPath = /^\/(subjects|schemas|compatibility|config|mode|contexts|v1)\b/;
 const registryQuery = ['subject', 'subjectPrefix', 'format'];
@@ -282,14 +284,17 @@ function send(base, user, method, path, body, { 'content-type': type, ...more } 
     ...ofBody,
     ...more,
   };
+  const mayWait = path.startsWith('/transaction');
+  const timeout = mayWait ? transactionWaitMs : responseTimeoutMs;
   return new Promise((resolve, reject) => {
-    const request = httpRequest(base + path, { method, headers, timeout: responseTimeoutMs }, (response) => {
+    const request = httpRequest(base + path, { method, headers, timeout, agent: false }, (response) => {
       response.on('error', () => {}).on('close', () => resolve(response.statusCode));
       if (response.headers['content-type']?.startsWith('text/event-stream')) response.destroy();
       else response.resume();
     });
     request.on('timeout', () => {
-      reject(new Error(`no response within ${responseTimeoutMs} ms`));
+      if (mayWait) resolve('waits');
+      else reject(new Error(`no response within ${responseTimeoutMs} ms`));
       request.destroy();
     });
     request.on('error', () => resolve('closed')).end(body);

@@ -39,6 +39,7 @@ export function kafkaRows(corpus) {
             if (!(error instanceof EncodeError && name.startsWith('many entries'))) throw error;
           }
         }
+        yield attack('a valid request', [framed(api, version, valid)]);
       },
     };
   });
