@@ -87,6 +87,12 @@ describe('connections', () => {
     expect(streams.slice(0, 8).filter(({ destroyed }) => destroyed)).toEqual([]);
   });
 
+  test('a WebSocket upgrade that is pipelined behind another request closes the connection', async () => {
+    const socket = await open(await startSasl());
+    socket.write(head('GET /health') + head('GET /topics/t/produce/ws', UPGRADE));
+    await closeOf(socket);
+  });
+
   test('max.connections.per.ip and its overrides apply, also after a dynamic change', async () => {
     const http = await startHttp({
       'max.connections.per.ip': '1',

@@ -1,5 +1,6 @@
 import { createServer, type IncomingMessage, type Server } from 'node:http';
 import type { Duplex } from 'node:stream';
+import { hasUnfinishedResponse } from '../../platform/network/node-internals.ts';
 
 /** Headers that Java's HttpClient and `curl --http2` send with their upgrade request. */
 const OF_UPGRADES: ReadonlySet<string> = new Set(['upgrade', 'http2-settings']);
@@ -17,8 +18,9 @@ export function webSocketUpgrades(server: Server): Server {
   Object.assign(server, { shouldUpgradeCallback: isWebSocket });
   server.on('upgrade', (request: IncomingMessage, socket: Duplex, head: Buffer) => {
     if (isWebSocket(request)) {
+      // The library ignores an upgrade behind an unfinished response, and Node's timeouts no longer apply to the socket.
       // There is no listener any more when the server stops.
-      if (!upgrades.emit('upgrade', request, socket, head)) socket.destroy();
+      if (hasUnfinishedResponse(socket) || !upgrades.emit('upgrade', request, socket, head)) socket.destroy();
       return;
     }
     socket.unshift(Buffer.concat([headWithoutUpgrade(request), head]));

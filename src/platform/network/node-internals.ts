@@ -1,7 +1,7 @@
 /**
  * The only module that uses undocumented parts of Node. Node 20 to 26 have them. Where one is missing, the broker works
  * more slowly: records are read from files instead of being sent by the system, Node allocates memory for each read from a
- * socket, and requests of a closed HTTP connection are still parsed.
+ * socket, requests of a closed HTTP connection are still parsed, and a pipelined WebSocket upgrade stays open until it is evicted.
  */
 import * as net from 'node:net';
 import type { Socket } from './network.ts';
@@ -34,4 +34,9 @@ const UPGRADED = 2;
 /** Makes no more requests of the bytes that an HTTP connection has received: up to 64 KB, even if it is destroyed. */
 export function stopParsing(socket: object & { readonly parser?: { onIncoming: unknown } | null }): void {
   if (socket.parser) socket.parser.onIncoming = () => UPGRADED;
+}
+
+/** Whether Node's HTTP server has assigned a response to the socket that has not finished. */
+export function hasUnfinishedResponse(socket: object): boolean {
+  return '_httpMessage' in socket && socket._httpMessage != null;
 }
