@@ -177,6 +177,19 @@ describe('a client that has used up its share', () => {
     expect([added, committed.topics[0]!.partitions[0]!, ended].map(({ errorCode }) => errorCode)).toEqual([0, 0, 0]);
   });
 
+  it('cannot make a classic member large in many small steps', async () => {
+    const { mallory } = await start();
+    const { memberId } = await join(mallory, 3, 'classic');
+    await fill(mallory, commit);
+    let bytes = 0;
+    const grow: Add = async (client) => {
+      bytes += 500;
+      return (await join(client, 3, 'classic', memberId, Buffer.alloc(bytes))).errorCode;
+    };
+    expect((await fill(mallory, grow)).errorCode).toBe(ErrorCode.GROUP_MAX_SIZE_REACHED);
+    expect(bytes).toBeLessThan(100_000);
+  });
+
   it('gets it back when its groups are deleted', async () => {
     const { mallory } = await start();
     const { count } = await fill(mallory, commit);

@@ -19,7 +19,7 @@ const NO_MEMBER_ID = '';
 /** How long a new member, which does not know its id yet, may wait in a rebalance. */
 const NEW_MEMBER_TIMEOUT_MS = 5 * 60 * 1000;
 
-/** What a JoinGroup request ordinarily has beside its protocols. A known member needs no budget for it. */
+/** A known member needs no budget for protocols of up to this size, nor for as much in the rest of its request. */
 const REJOIN_BYTES = 2000;
 
 export function joinGroup(groups: ClassicGroups, join: Join): GroupDecision {
@@ -50,7 +50,10 @@ function isWithinBudget({ ledger }: ClassicGroups, group: ClassicGroup | undefin
   const member = group?.member(groupInstanceId === null ? memberId : (group.staticMemberId(groupInstanceId) ?? ''));
   const bytes = heapBytes(join);
   if (member === undefined) return ledger.admits(bytes + TIMER_BYTES + (group?.size ? 0 : GROUP_BYTES), 'new');
-  return ledger.admits(bytes - heapBytes(member.protocols) - REJOIN_BYTES, 'growth');
+  // The allowance is not added to the previous size, or a member could grow by it with every request.
+  const protocolBytes = heapBytes(join.protocols);
+  const addedBytes = protocolBytes - Math.max(heapBytes(member.protocols), REJOIN_BYTES);
+  return ledger.admits(addedBytes + Math.max(0, bytes - protocolBytes - REJOIN_BYTES), 'growth');
 }
 
 function joinExistingGroup(groups: ClassicGroups, group: ClassicGroup, join: Join): GroupDecision {
