@@ -14,6 +14,7 @@ import {
 } from 'node:tls';
 import type { Clock, Timer } from '../clock.ts';
 import { atJavasLevel, refusedByJava } from './certificate-rules.ts';
+import { javaAddress, networkOf } from './ip-address.ts';
 import type { ClientTls, Socket, TlsVersion } from './network.ts';
 
 /** The time-out for a handshake, and the maximum number of simultaneous handshakes of a listener. */
@@ -47,6 +48,8 @@ export interface Handshake {
 
 interface Pending extends Handshake {
   readonly key: string;
+  /** See `networkOf`. */
+  readonly network: string;
   readonly socket: Socket;
   readonly timer: Timer;
 }
@@ -82,7 +85,8 @@ export class TlsFront {
     const timer = this.#clock.after(HANDSHAKE_MS, () =>
       this.#cutOff(pending, `it was not done within ${HANDSHAKE_MS} ms`),
     );
-    const pending: Pending = { ...handshake, key, socket, timer };
+    const network = networkOf(javaAddress(socket.remoteAddress ?? ''));
+    const pending: Pending = { ...handshake, key, network, socket, timer };
     this.#pending.set(key, pending);
     // A client that closes its side cannot complete the handshake.
     socket.allowHalfOpen = false;
@@ -129,12 +133,11 @@ export class TlsFront {
 
   /** Ends the oldest handshake of the address with the most handshakes, so that one client cannot take all places. */
   #makeRoom(): void {
-    const ofAddress = new Map<string | undefined, Pending[]>();
+    const ofAddress = new Map<string, Pending[]>();
     let most: Pending[] = [];
     for (const pending of this.#pending.values()) {
-      const { remoteAddress } = pending.socket;
-      const all = ofAddress.get(remoteAddress) ?? [];
-      ofAddress.set(remoteAddress, all);
+      const all = ofAddress.get(pending.network) ?? [];
+      ofAddress.set(pending.network, all);
       all.push(pending);
       if (all.length > most.length) most = all;
     }
