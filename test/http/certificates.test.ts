@@ -2,8 +2,10 @@ import type { IncomingMessage } from 'node:http';
 import { Agent, request } from 'node:https';
 import type { TLSSocket } from 'node:tls';
 import { describe, expect, test } from 'vitest';
+import { ErrorCode } from '../../protocol/errors.ts';
+import * as api from '../support/apis.ts';
 import { authority, type Issued } from '../support/certificates.ts';
-import { startHttp } from './support.ts';
+import { startHttp, type TestHttp } from './support.ts';
 
 const ca = authority();
 const broker = ca.issue({ CN: 'broker' });
@@ -128,5 +130,59 @@ describe('without a truststore, client certificates are not checked against publ
     await expect(startHttp(settings)).rejects.toThrow('Set listener.name.https.ssl.truststore.location');
     const { http } = await startHttp({ ...settings, 'listener.name.https.ssl.truststore.certificates': trusted });
     expect(await statusFor(http.listeners[0]!.port, alice)).toBe(201);
+  });
+
+  describe.each(['https', 'ssl'])('a dynamic change of the listener %s is refused', (listener) => {
+    const prefix = `listener.name.${listener}.`;
+    const settings = {
+      ...untrusting,
+      listeners: `${ANONYMOUS},SSL://127.0.0.1:0`,
+      'super.users': 'User:alice@example;User:ANONYMOUS',
+    };
+
+    async function expectRefusal(http: TestHttp, key: string, value: string): Promise<void> {
+      const configs = [{ name: prefix + key, configOperation: 0, value }];
+      const admin = await http.connect('PLAINTEXT');
+      const { responses } = await admin.request(api.incrementalAlterConfigs, 1, {
+        resources: [{ resourceType: 4, resourceName: '1', configs }],
+      });
+      expect(responses[0]).toMatchObject({
+        errorCode: ErrorCode.INVALID_REQUEST,
+        errorMessage: expect.stringContaining(`Set ${prefix}ssl.truststore.location`),
+      });
+    }
+
+    test('if it asks for client certificates', async () => {
+      await expectRefusal(await startHttp(settings), 'ssl.client.auth', 'required');
+    });
+
+    test('if it removes the truststore', async () => {
+      const http = await startHttp({
+        ...settings,
+        [`${prefix}ssl.client.auth`]: 'required',
+        [`${prefix}ssl.truststore.certificates`]: trusted,
+      });
+      await expectRefusal(http, 'ssl.truststore.certificates', '');
+    });
+  });
+
+  test('https:// keeps its truststore while it asks for certificates, even if ssl.client.auth is changed too', async () => {
+    const prefix = 'listener.name.https.';
+    const http = await startHttp({
+      ...untrusting,
+      listeners: ANONYMOUS,
+      'super.users': 'User:alice@example;User:ANONYMOUS',
+      [`${prefix}ssl.client.auth`]: 'required',
+      [`${prefix}ssl.truststore.certificates`]: trusted,
+    });
+    const configs = [
+      { name: `${prefix}ssl.client.auth`, configOperation: 0, value: 'none' },
+      { name: `${prefix}ssl.truststore.certificates`, configOperation: 0, value: '' },
+    ];
+    const { responses } = await (await http.connect()).request(api.incrementalAlterConfigs, 1, {
+      resources: [{ resourceType: 4, resourceName: '1', configs }],
+    });
+    expect(responses[0]!.errorMessage).toContain('has no truststore');
+    expect([await statusFor(http.httpPort, alice), await statusFor(http.httpPort, mallory)]).toEqual([201, null]);
   });
 });

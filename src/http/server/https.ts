@@ -87,6 +87,8 @@ export class Https {
       check: async (settings) => {
         try {
           await this.#changed(settings);
+          // A changed `ssl.client.auth` applies at the next start, which must not fail because of it.
+          await listenerTls(NAME, httpsConfig(settings, this.#options.config));
         } catch (cause) {
           if (!(cause instanceof ConfigError)) throw cause;
           throw new KafkaError('INVALID_REQUEST', cause.message, { cause });
