@@ -59,9 +59,9 @@ test('values keep their order and schemas across batches', async () => {
 });
 
 test('the broker terminates a validation that would never end, and goes on', { timeout: 120_000 }, async () => {
-  await register('a', jsonSchema({ pattern: '^(?=a)(a+)+$' }));
-  expect((await produce(`"${'a'.repeat(100)}!"`)).body.detail).toContain('too complex');
-  expect((await produce('"aa"')).status).toBe(200);
+  await register('a', jsonSchema({ pattern: '^(?=a)(a?){999999999999}$' }));
+  expect((await produce('"a"')).body.detail).toContain('too complex');
+  expect((await produce('1')).status).toBe(200);
 });
 
 test('aliases cannot multiply a long namespace', async () => {

@@ -18,7 +18,8 @@ export function compileValidator(graph: SchemaGraph, root: Subschema): (value: u
     const pattern = patternOf(source);
     const test = (text: string): boolean => {
       // No verdict is safe: under `not` or in `patternProperties`, a match makes a schema stricter.
-      if (pattern === undefined) throw invalidValue(`the pattern ${source} is invalid`);
+      if (pattern === undefined)
+        throw invalidValue(`the pattern ${source} is invalid, too long, or has a backreference`);
       return pattern(text);
     };
     // Ajv tells patterns apart by this text.
