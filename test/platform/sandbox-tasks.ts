@@ -38,10 +38,22 @@ export const allocate: Task<null, never> = {
     for (const list = []; ; ) list.push(0.5);
   },
 };
+/** Leaves 8 MB in the cache, and reports one byte. Returns the thread's ID. */
+export const retain: Task<string, number> = {
+  name: 'test/retain',
+  run(key, cache) {
+    cache.get(
+      key,
+      () => new Array(2 ** 20).fill(0.5),
+      () => 1,
+    );
+    return threadId;
+  },
+};
 /** Waits without using the CPU, like a thread on a stalled machine. */
 export const stall: Task<number, string> = {
   name: 'test/stall',
   run: (ms) => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms),
 };
 
-if (!isMainThread) serveTasks({ test: async () => ({ echo, thread, cached, fail, spin, allocate, stall }) });
+if (!isMainThread) serveTasks({ test: async () => ({ echo, thread, cached, fail, spin, allocate, retain, stall }) });

@@ -1,12 +1,12 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { InlineSandbox } from '../../src/platform/workers/sandbox.ts';
 import { TaskCache } from '../../src/platform/workers/task-cache.ts';
 import { WorkerSandbox, type WorkerSandboxOptions } from '../../src/platform/workers/worker-sandbox.ts';
 import { bundle } from '../support/worker.ts';
-import { allocate, CodedError, cached, echo, fail, spin, stall, thread } from './sandbox-tasks.ts';
+import { allocate, CodedError, cached, echo, fail, retain, spin, stall, thread } from './sandbox-tasks.ts';
 
 const NEVER_MS = 3_600_000;
 const [alice, mallory] = [{ owner: 'alice' }, { owner: 'mallory' }];
@@ -57,6 +57,26 @@ test.each([
   const after = sandbox.run(thread, null, alice);
   await expect(failed).rejects.toMatchObject({ name: 'SandboxError', code });
   expect(await after).not.toBe(before);
+});
+
+test('a thread is replaced when its tasks together have retained too much', async () => {
+  const sandbox = workers({ maxMemoryMb: 64 });
+  const threads: number[] = [];
+  for (const key of 'abcdefghijkl') threads.push(await sandbox.run(retain, key, alice));
+  expect(threads[1]).toBe(threads[0]);
+  expect(threads.at(-1)).not.toBe(threads[0]);
+});
+
+test('tasks run and time out while the process has no file descriptor to measure its memory', async () => {
+  const sandbox = workers();
+  const measure = vi.spyOn(process, 'memoryUsage');
+  onTestFinished(() => measure.mockRestore());
+  const running = sandbox.run(spin, null, { ...alice, timeoutMs: 200 });
+  measure.mockImplementation(() => {
+    throw new Error('EMFILE: too many open files, uv_resident_set_memory');
+  });
+  await expect(running).rejects.toMatchObject({ code: 'TIMEOUT' });
+  expect(await sandbox.run(echo, 1, alice)).toBe(1);
 });
 
 test('time in which the process does not run does not count', async () => {

@@ -1,11 +1,19 @@
 /** Runs inside a sandbox thread and executes its tasks one after another. */
+import { getHeapStatistics } from 'node:v8';
 import { parentPort } from 'node:worker_threads';
 import type { ErrorClass, Task } from './sandbox.ts';
 import { TaskCache } from './task-cache.ts';
 import type { JobMessage, OutcomeMessage } from './worker-messages.ts';
 
-/** The message that loads a task's module, so that loading does not count towards the timeout. Its input is the task's name. */
+/** The message that loads a task's module, so that loading does not count towards the timeout. */
 export const LOAD = 'load';
+
+export interface LoadInput {
+  /** The task's name. */
+  readonly name: string;
+  /** Shared memory. After each task, the thread stores the megabytes that it uses there. */
+  readonly usedMb: Int32Array;
+}
 
 type AnyTask = Task<unknown, unknown>;
 
@@ -28,21 +36,29 @@ export function serveTasks(modules: Readonly<Record<string, () => Promise<object
   const port = parentPort;
   const tasks = new Map<string, AnyTask>();
   const cache = new TaskCache();
+  let usedMb: Int32Array | undefined;
 
-  async function load(name: string): Promise<void> {
+  async function load({ name, usedMb: shared }: LoadInput): Promise<void> {
+    usedMb = shared;
     const exported = await modules[name.slice(0, name.indexOf('/'))]?.();
     const task = Object.values(exported ?? {}).find((each) => each?.name === name);
     if (task === undefined) throw new Error(`unknown task ${name}: export it from a module of the sandbox's entry`);
     tasks.set(name, task);
   }
 
+  function respond(outcome: OutcomeMessage): void {
+    const { used_heap_size: heap, external_memory: external } = getHeapStatistics();
+    if (usedMb !== undefined) Atomics.store(usedMb, 0, (heap + external) / 2 ** 20);
+    port.postMessage(outcome);
+  }
+
   port.on('message', async ({ job, input }: JobMessage) => {
     const task = tasks.get(job);
     try {
-      const output = task === undefined ? await load(String(input)) : task.run(input, cache);
-      port.postMessage({ output } satisfies OutcomeMessage);
+      const output = task === undefined ? await load(input as LoadInput) : task.run(input, cache);
+      respond({ output });
     } catch (thrown) {
-      port.postMessage({ error: failureOf(thrown, task) } satisfies OutcomeMessage);
+      respond({ error: failureOf(thrown, task) });
     }
   });
 }

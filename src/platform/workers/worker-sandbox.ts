@@ -5,7 +5,7 @@
 import { clearTimeout, setTimeout } from '../real-time.ts';
 import { closed } from './executor.ts';
 import { type Sandbox, SandboxError, type Task, type TaskOptions } from './sandbox.ts';
-import { errorClasses, LOAD, type TaskFailure } from './sandbox-host.ts';
+import { errorClasses, LOAD, type LoadInput, type TaskFailure } from './sandbox-host.ts';
 import { WorkerThread } from './worker-thread.ts';
 
 export interface WorkerSandboxOptions {
@@ -13,7 +13,7 @@ export interface WorkerSandboxOptions {
   readonly file: string;
   readonly threads?: number;
   readonly timeoutMs?: number;
-  /** What a task may allocate. */
+  /** What a task may allocate, and what a thread may retain between tasks. */
   readonly maxMemoryMb?: number;
   readonly maxQueuedPerOwner?: number;
   /** While this many tasks are queued, only owners without tasks may add one. */
@@ -45,6 +45,7 @@ interface Thread {
   readonly worker: WorkerThread;
   /** The names of the tasks that it has loaded. */
   readonly loaded: Set<string>;
+  readonly usedMb: LoadInput['usedMb'];
   task?: Queued['task'];
   idleTimer?: NodeJS.Timeout;
 }
@@ -116,12 +117,16 @@ export class WorkerSandbox implements Sandbox {
     thread.task = task;
     let stopWatching: (() => void) | undefined;
     try {
-      if (!thread.loaded.has(task.name)) await thread.worker.run({ name: LOAD }, task.name);
+      if (!thread.loaded.has(task.name)) {
+        await thread.worker.run<LoadInput, void>({ name: LOAD }, { name: task.name, usedMb: thread.usedMb });
+      }
       thread.loaded.add(task.name);
       stopWatching = watch(timeoutMs, this.#options.maxMemoryMb, (error) => void this.#end(thread, error));
       return await thread.worker.run<unknown, never>({ name: task.name }, input);
     } finally {
       stopWatching?.();
+      // The sizes of cache entries are estimates: a short schema can compile to many megabytes.
+      if (Atomics.load(thread.usedMb, 0) > this.#options.maxMemoryMb) void this.#end(thread, closed('a task'));
       if (this.#threads.has(thread)) {
         this.#idle.push(thread);
         thread.idleTimer = setTimeout(() => void this.#end(thread, closed('a task')), this.#options.idleMs).unref();
@@ -136,7 +141,7 @@ export class WorkerSandbox implements Sandbox {
       errors: { decode: (failure: TaskFailure) => errorOf(failure, thread.task) },
       onGone: () => this.#forget(thread),
     });
-    const thread: Thread = { worker, loaded: new Set() };
+    const thread: Thread = { worker, loaded: new Set(), usedMb: new Int32Array(new SharedArrayBuffer(4)) };
     this.#threads.add(thread);
     return thread;
   }
@@ -160,21 +165,32 @@ export class WorkerSandbox implements Sandbox {
  * tick's length, which leaves out time in which it was stalled. Memory is its growth outside the main thread.
  */
 function watch(timeoutMs: number, maxMemoryMb: number, terminate: (error: SandboxError) => void): () => void {
-  const start = process.memoryUsage();
+  let start = memoryUsage();
   let lastCpu = process.cpuUsage();
   let usedMs = 0;
   const timer = setTimeout(() => {
     const { user, system } = process.cpuUsage(lastCpu);
     lastCpu = process.cpuUsage();
     usedMs += Math.min((user + system) / 1000, TICK_MS);
-    const { rss, heapTotal, external } = process.memoryUsage();
-    const grownBytes = rss - start.rss - Math.max(heapTotal + external - start.heapTotal - start.external, 0);
+    const now = memoryUsage();
+    start ??= now;
+    const grownBytes = now && start ? now.rss - start.rss - Math.max(now.mainThread - start.mainThread, 0) : 0;
     if (usedMs >= timeoutMs) terminate(new SandboxError('TIMEOUT', `it takes more than ${timeoutMs} ms`));
     else if (grownBytes > maxMemoryMb * 1024 * 1024) {
       terminate(new SandboxError('OUT_OF_MEMORY', `it needs more than ${maxMemoryMb} MB of memory`));
     } else timer.refresh();
   }, TICK_MS);
   return () => clearTimeout(timer);
+}
+
+/** In bytes. Undefined if the process has run out of file descriptors, since Linux reports its size in a file. */
+function memoryUsage(): { readonly rss: number; readonly mainThread: number } | undefined {
+  try {
+    const { rss, heapTotal, external } = process.memoryUsage();
+    return { rss, mainThread: heapTotal + external };
+  } catch {
+    return undefined;
+  }
 }
 
 function errorOf({ classIndex, message, stack, properties }: TaskFailure, task: Thread['task']): Error {
