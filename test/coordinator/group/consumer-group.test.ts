@@ -173,6 +173,21 @@ describe('a consumer group', () => {
     );
   });
 
+  it('resolves a regular expression again soon after it has exceeded a limit', async () => {
+    const fixture = await ConsumerFixture.start({ 'log-a': 1 });
+    const { match } = fixture;
+    const failure = new PatternError(new SandboxError('OUT_OF_MEMORY', 'limit'));
+    fixture.match = (pattern, texts) => ([...texts].length === 0 ? match(pattern, []) : Promise.reject(failure));
+    await fixture.enter('a', { subscribedTopicRegex: 'log-.*' });
+    await fixture.clock.advance(10_001);
+    await settled();
+    fixture.match = match;
+    await fixture.clock.advance(10_001);
+    await fixture.enter('a', { subscribedTopicRegex: 'log-.*' });
+    await fixture.clock.advance(100);
+    expect(assignmentOf(await fixture.enter('a', { subscribedTopicRegex: 'log-.*' }))).toBe('log-a 0');
+  });
+
   it('uses the assignor that most members prefer', async () => {
     const fixture = await ConsumerFixture.start({ orders: 2, payments: 2 });
     const topics = { subscribedTopicNames: ['orders', 'payments'] };

@@ -10,6 +10,8 @@ import { resolvePatterns } from './topic-patterns.ts';
 
 /** Topics are created often, and each refresh looks at all of them. */
 const MIN_REFRESH_INTERVAL_MS = 10_000;
+/** Older than any metadata. */
+const NO_VERSION = -1;
 
 /** The member's new subscription; the same object if nothing has changed. Null and −1 in the request mean no change. */
 export function updatedSubscription(old: Subscription, request: Heartbeat, client: HeartbeatClient): Subscription {
@@ -74,16 +76,16 @@ export function refreshPatterns(
   if (pattern) patterns.add(pattern);
   if (patterns.size === 0 || state.background.isRunning(key)) return;
   const resolved = Array.from(patterns, (each) => group.patterns.get(each));
-  if (!resolved.includes(undefined) && !isRefreshDue(state, resolved[0]!)) return;
+  if (resolved.every((each) => each !== undefined && !isRefreshDue(state, each))) return;
   const { offset: version, topicsByName } = state.image();
   const resolve = () => resolvePatterns(match, patterns, topicsByName);
   state.background.start(key, resolve, (matching) => {
     const timestamp = state.clock.now();
     const found = new Map<string, ResolvedPattern>();
     for (const [each, names] of matching) {
-      // Members keep their partitions if a refresh exceeds the limits.
+      // Members keep their partitions if a refresh exceeds the limits. It may not have been the pattern's fault, so it is retried.
       const topics = names?.filter(mayDescribe).sort() ?? group.patterns.get(each)?.topics ?? [];
-      found.set(each, { topics, version, timestamp });
+      found.set(each, { topics, version: names === null ? NO_VERSION : version, timestamp });
     }
     return { records: resolvedRecords(state, groupId, found), response: undefined };
   });
