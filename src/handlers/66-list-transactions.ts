@@ -5,7 +5,7 @@ import { listTransactionsRequest, listTransactionsResponse } from '../../protoco
 import { PatternError, type PatternMatcher } from '../config/pattern-matcher.ts';
 import type { ListedTransaction } from '../coordinator/transaction/requests.ts';
 import { AclOperation, ResourceType } from '../metadata/image/acls.ts';
-import { isAllowed } from './access/access.ts';
+import { isAllowed, isAllowedSomewhere } from './access/access.ts';
 import { handler } from './handler.ts';
 import { matcherFor } from './shared/client-patterns.ts';
 
@@ -24,9 +24,13 @@ export const listTransactions = handler({
     const visible = transactions.filter(({ transactionalId }) =>
       isAllowed(broker, context, AclOperation.DESCRIBE, ResourceType.TRANSACTIONAL_ID, transactionalId),
     );
-    const transactionStates = transactionalIdPattern
-      ? await withMatchingId(visible, transactionalIdPattern, matcherFor(broker, context, 're2'))
-      : visible;
+    // A client without rights must not occupy the sandbox. Others learn of an invalid pattern even if the list is empty.
+    const mayMatch = () =>
+      visible.length > 0 || isAllowedSomewhere(broker, context, AclOperation.DESCRIBE, ResourceType.TRANSACTIONAL_ID);
+    const transactionStates =
+      transactionalIdPattern && mayMatch()
+        ? await withMatchingId(visible, transactionalIdPattern, matcherFor(broker, context, 're2'))
+        : visible;
     return { unknownStateFilters: unknownStates, transactionStates };
   },
 

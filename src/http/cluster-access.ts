@@ -1,6 +1,6 @@
 import type { FastifyRequest } from 'fastify';
 import type { Broker } from '../broker/broker.ts';
-import { clusterForbidden, topicForbidden } from '../handlers/access/access.ts';
+import { clusterForbidden, groupForbidden, topicForbidden } from '../handlers/access/access.ts';
 import { AclOperation, CLUSTER_NAME, ResourceType } from '../metadata/image/acls.ts';
 import { javaAddress } from '../platform/network/ip-address.ts';
 import type { HttpContext } from './context.ts';
@@ -35,6 +35,18 @@ export function checkMayWriteTopic(
   topic: string,
 ): void {
   if (!isAllowed(request, context, broker, AclOperation.WRITE, ResourceType.TOPIC, topic)) throw topicForbidden(topic);
+}
+
+/** Throws TOPIC_AUTHORIZATION_FAILED or GROUP_AUTHORIZATION_FAILED. */
+export function checkMayRead(
+  request: FastifyRequest,
+  context: Pick<HttpContext, 'loginOf'>,
+  broker: Pick<Broker, 'authorizer' | 'audit'>,
+  type: 'TOPIC' | 'GROUP',
+  name: string,
+): void {
+  if (isAllowed(request, context, broker, AclOperation.READ, ResourceType[type], name)) return;
+  throw type === 'TOPIC' ? topicForbidden(name) : groupForbidden(name);
 }
 
 function isAllowed(

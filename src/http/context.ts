@@ -53,6 +53,8 @@ export interface HttpContext {
   readonly operations: OperationRunner;
   /** Throws TOPIC_AUTHORIZATION_FAILED. For routes that would do costly work before their Produce request is refused. */
   checkMayWrite(request: FastifyRequest, topic: string): void;
+  /** Throws TOPIC_AUTHORIZATION_FAILED or GROUP_AUTHORIZATION_FAILED. For routes that compile a pattern before they read. */
+  checkMayRead(request: FastifyRequest, type: 'TOPIC' | 'GROUP', name: string): void;
   /** The schema registry of this broker. Its code is loaded with the first call. */
   schemaRegistry(): Promise<SchemaRegistry>;
   /** Calls `forget` when the broker is reset. The reset waits for it. */

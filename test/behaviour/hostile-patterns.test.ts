@@ -4,7 +4,9 @@ import { ErrorCode } from '../../protocol/errors.ts';
 import { alterConfigsRequest, alterConfigsResponse } from '../../protocol/schema/33-alter-configs.ts';
 import { matchTopics } from '../../src/client/admin/topic-patterns.ts';
 import type { Cluster } from '../../src/client/cluster.ts';
+import { AclOperation, ResourceType } from '../../src/metadata/image/acls.ts';
 import { ConfigResource } from '../../src/metadata/image/image.ts';
+import { ALICE, allowAlice, ask, startSasl, WITH_ACLS } from '../http/logins.ts';
 import { startHttp } from '../http/support.ts';
 import * as api from '../support/apis.ts';
 
@@ -72,6 +74,34 @@ test('ListTransactions matches whole IDs, and refuses an invalid pattern', async
   expect((await list('b-.*')).transactionStates).toMatchObject([{ transactionalId: 'b-2' }]);
   expect((await list('')).transactionStates).toHaveLength(2);
   expect((await list('(')).errorCode).toBe(ErrorCode.INVALID_REGULAR_EXPRESSION);
+});
+
+test('a search and a REST subscription need READ before their pattern is compiled', async () => {
+  const http = await startSasl(WITH_ACLS);
+  await (await http.connect('PLAINTEXT')).request(api.metadata, 12, { topics: [{ name: 't' }] });
+  await allowAlice(http, [[ResourceType.TOPIC, 't', AclOperation.DESCRIBE]]);
+  await ask(http, '/consumers/g', ALICE, { name: 'i' });
+  const statuses = async () => [
+    (await ask(http, '/consume?topic=t&search=/(/', ALICE)).status,
+    (await ask(http, '/consumers/g/instances/i/subscription', ALICE, { topic_pattern: '(' })).status,
+  ];
+  expect(await statuses()).toEqual([403, 403]);
+  await allowAlice(http, [
+    [ResourceType.TOPIC, 't', AclOperation.READ],
+    [ResourceType.GROUP, 'g', AclOperation.READ],
+  ]);
+  expect(await statuses()).toEqual([400, 422]);
+});
+
+test('ListTransactions compiles no pattern for a user who may describe no transactional ID', async () => {
+  const http = await startSasl(WITH_ACLS);
+  const client = await http.connect('SASL');
+  await client.request(api.saslHandshake, 1, { mechanism: 'PLAIN' });
+  await client.request(api.saslAuthenticate, 2, { authBytes: Buffer.from("\0alice\0alice's") });
+  const list = () => client.request(api.listTransactions, 2, { transactionalIdPattern: '(' });
+  expect(await list()).toMatchObject({ errorCode: ErrorCode.NONE, transactionStates: [] });
+  await allowAlice(http, [[ResourceType.TRANSACTIONAL_ID, 'a', AclOperation.DESCRIBE]]);
+  expect((await list()).errorCode).toBe(ErrorCode.INVALID_REGULAR_EXPRESSION);
 });
 
 test('an admin request may have at most 100 topic patterns', async () => {

@@ -144,8 +144,18 @@ export function checkTopicAccess(broker: Guarded, context: RequestContext, opera
 export function mayProduceIdempotently({ authorizer }: Guarded, context: RequestContext): boolean {
   if (authorizer === null) return true;
   if (mayDoToCluster({ authorizer }, context, AclOperation.IDEMPOTENT_WRITE)) return true;
+  return isAllowedSomewhere({ authorizer }, context, AclOperation.WRITE, ResourceType.TOPIC);
+}
+
+/** Whether the client may perform the operation on at least one resource of the type. */
+export function isAllowedSomewhere(
+  { authorizer }: Guarded,
+  context: RequestContext,
+  operation: number,
+  resourceType: number,
+): boolean {
   const requester = { principal: context.principal, host: context.clientHost.slice(1) };
-  return authorizer.isAllowedSomewhere(requester, AclOperation.WRITE, ResourceType.TOPIC);
+  return authorizer?.isAllowedSomewhere(requester, operation, resourceType) ?? true;
 }
 
 /** Checks access to configs: topics and groups by name, all others as cluster. Throws `KafkaError`. */

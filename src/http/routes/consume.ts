@@ -36,6 +36,7 @@ export function consumeRoutes(app: FastifyInstance, context: HttpContext): void 
       const memory = context.admitted(request);
       const ports = { client: context.clientOf(request), clock, slices: scheduler.slices(), memory };
       const opened = await openReader(request.query, ports);
+      if (text !== undefined) context.checkMayRead(request, 'TOPIC', request.query.topic);
       const reader = request.query.decode ? decoding(opened, request, context) : opened;
       const limits = { maxMessages, maxBytes: httpConsumeMaxBytes, maxWaitMs, turn: context.nextTurn(), signal };
       const searching = { ...ports, sandbox: context.sandbox, owner: context.poolClientOf(request) };

@@ -23,7 +23,7 @@ import type { ListeningPort, Socket } from '../../platform/network/network.ts';
 import type { Tracing } from '../../platform/tracing.ts';
 import type { SchemaRegistry } from '../../schemas/registry.ts';
 import { principalName } from '../../security/principal.ts';
-import { checkMayWriteTopic } from '../cluster-access.ts';
+import { checkMayRead, checkMayWriteTopic } from '../cluster-access.ts';
 import type { HttpContext } from '../context.ts';
 import { Idempotence } from '../idempotence.ts';
 import { HISTORY_REPORT, History } from '../observability/history.ts';
@@ -184,6 +184,7 @@ export class HttpServer {
         return share;
       },
       admitted: (request) => admitted.get(request)!,
+      checkMayRead: (request, type, name) => checkMayRead(request, context, broker, type, name),
       checkMayWrite: (request, topic) => checkMayWriteTopic(request, context, broker, topic),
       schemaRegistry() {
         registry ??= import('../../schemas/load.ts').then(

@@ -72,6 +72,7 @@ export function consumerRoutes(app: FastifyInstance, context: HttpContext, insta
     const match = patternMatcher(context.sandbox, context.poolClientOf(request), 'java');
     // The instance must exist before its pattern is compiled, and may be deleted meanwhile.
     of(request);
+    if (request.body?.topic_pattern !== undefined) context.checkMayRead(request, 'GROUP', request.params.group);
     const topics = await topicsIn(request.body, match);
     await of(request).subscribe(topics);
     reply.status(204);
