@@ -29,6 +29,8 @@ export class ImageBuilder {
   readonly #controllers: Changes<number, ControllerRegistration>;
   readonly #features: Changes<string, number>;
   readonly #configs: Changes<string, Configs>;
+  /** The maps in `#configs` that no image has yet. They are changed in place, since a copy for each record is quadratic. */
+  readonly #unpublishedConfigs = new Map<Configs | undefined, Map<string, string>>();
   readonly #clientQuotas: Changes<string, ClientQuotas>;
   readonly #scramCredentials: Changes<string, ScramCredential>;
   readonly #kept: Changes<string, MetadataRecord>;
@@ -128,6 +130,7 @@ export class ImageBuilder {
     readonly delta: MetadataDelta;
   } {
     const from = this.#from;
+    this.#unpublishedConfigs.clear();
     const { topicsByName, topicsById, changes } = this.#topics.build();
     const image = makeImage({
       ...position,
@@ -159,7 +162,9 @@ export class ImageBuilder {
 
   #replayConfig({ value }: RecordOf<'ConfigRecord'>): void {
     const key = configKey(value.resourceType, value.resourceName);
-    const configs = new Map(this.#configs.get(key));
+    const current = this.#configs.get(key);
+    const configs = this.#unpublishedConfigs.get(current) ?? new Map(current);
+    this.#unpublishedConfigs.set(configs, configs);
     if (value.value === null) configs.delete(value.name);
     else configs.set(value.name, value.value);
     if (configs.size === 0) this.#configs.delete(key);
