@@ -1,4 +1,4 @@
-import { describe, expect, onTestFinished, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import packageJson from '../../package.json' with { type: 'json' };
 import { TimeHistogram } from '../../src/broker/metrics/time-histogram.ts';
 import { History } from '../../src/http/observability/history.ts';
@@ -59,6 +59,18 @@ describe('the history', () => {
     history.close();
     await clock.advance(60_000);
     expect(history.columns().seconds.at(-1)).toBe(3_620);
+  });
+
+  test('goes on while the process has no file descriptor to measure its memory', async () => {
+    const clock = new SimulatedClock(0);
+    const activity = { traffic: new Traffic(), produceTimes: new TimeHistogram(), fetchTimes: new TimeHistogram() };
+    const history = new History(activity, clock);
+    const measure = vi.spyOn(process.memoryUsage, 'rss').mockImplementation(() => {
+      throw new Error('EMFILE: too many open files, uv_resident_set_memory');
+    });
+    onTestFinished(() => measure.mockRestore());
+    await clock.advance(10_000);
+    expect(history.columns()).toMatchObject({ seconds: [10], residentBytes: [0] });
   });
 
   test('leaves out the time that fetches wait for messages', async () => {

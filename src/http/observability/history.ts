@@ -90,9 +90,18 @@ function sampleBetween(before: Reading, after: Reading, { produceTimes, fetchTim
     bytesOut: rate('bytesOut'),
     produceMs: rounded(produceTimes.quantileSince(before.produces, QUANTILE)),
     fetchMs: rounded(fetchTimes.quantileSince(before.fetches, QUANTILE)),
-    residentBytes: process.memoryUsage.rss(),
+    residentBytes: residentBytes(),
     cpu: rounded((after.cpuSeconds - before.cpuSeconds) / elapsedSeconds),
   };
+}
+
+/** 0 if the process has run out of file descriptors, since Linux reports its size in a file. */
+function residentBytes(): number {
+  try {
+    return process.memoryUsage.rss();
+  } catch {
+    return 0;
+  }
 }
 
 /** To hundredths. */
