@@ -16,6 +16,8 @@ const waitLimitMs = 250;
 const memoryLimitMib = 1024;
 /** Rows share a broker until it has this much memory, so a row's peak includes at most this from earlier rows. */
 const restartMib = 400;
+/** These rows can delete the ACLs of the second user or throttle it, so the next row gets a new broker. */
+const changesRights = /^(DeleteAcls|AlterClientQuotas|DELETE .*\/acls|PATCH \/quotas)$/;
 
 const { values: options, positionals: words } = parseArgs({
   allowPositionals: true,
@@ -53,7 +55,7 @@ try {
     );
     for (const fault of faults) console.log(`#   ${fault}`);
     if (faults.length > 0) failed += 1;
-    if (isBroken || target.residentMib() > restartMib) {
+    if (isBroken || changesRights.test(row.name) || target.residentMib() > restartMib) {
       await target.stop();
       target = undefined;
     }

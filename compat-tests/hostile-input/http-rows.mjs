@@ -144,6 +144,8 @@ async function* attacksOf(route, operation, corpus, call) {
     ([line]) => line.startsWith(`${method} `) && matches(route, line.split(' ')[1]),
   );
   const queries = calls.map(([line]) => Object.fromEntries(new URLSearchParams(line.split('?')[1])));
+  // Without a filter, the first request would delete all ACLs.
+  if (url.endsWith('/acls') && queries.length === 0) queries.push({ principal: 'User:NAME' });
   const documented = (where) =>
     (operation?.parameters ?? []).filter((each) => each.in === where).map(({ name }) => name);
   const names = new Set([
