@@ -55,7 +55,7 @@ export function skeletonOf(json: string, isKept: IsKept, limits: JsonLimits): st
         if (char === Char.BRACE) at = afterName(at);
         continue;
       }
-    } else at = afterSpace(json, char === Char.QUOTE ? afterString(json, at) : afterMatch(json, at, SCALAR));
+    } else at = afterSpace(json, char === Char.QUOTE ? afterString(json, at) : afterScalar(json, at));
 
     while (depth > 0 && json.charCodeAt(at) !== Char.COMMA) {
       at = after(json, at, closers[--depth]!);
@@ -81,6 +81,17 @@ function afterString(json: string, start: number): number {
     at = char === Char.BACKSLASH ? afterMatch(json, at, ESCAPE) : at + 1;
   }
   throw unexpected(json.length);
+}
+
+/** Integers avoid the regular expression, which costs several times as much for each call. */
+function afterScalar(json: string, start: number): number {
+  let end = start;
+  let char = json.charCodeAt(end);
+  const hasLeadingZero = char === Char.ZERO;
+  while (char >= Char.ZERO && char <= Char.NINE) char = json.charCodeAt(++end);
+  const isInteger =
+    end > start && (char === Char.COMMA || char <= Char.SPACE) && (!hasLeadingZero || end === start + 1);
+  return isInteger ? end : afterMatch(json, start, SCALAR);
 }
 
 function afterSpace(json: string, start: number): number {

@@ -34,6 +34,8 @@ export const Char = {
   SPACE: 0x20,
   QUOTE: 0x22,
   COMMA: 0x2c,
+  ZERO: 0x30,
+  NINE: 0x39,
   COLON: 0x3a,
   BRACKET: 0x5b,
   BACKSLASH: 0x5c,

@@ -35,10 +35,21 @@ test('skeletonOf accepts the same texts as JSON.parse', () => {
   fc.assert(property, { numRuns: 5000, seed: 58 });
 });
 
-test.each(['[1,]', '{"a":1,}', '[1}', '{"a":1]', '[01]', '[1.]', '["\\x"]', '["\n"]', '[1] 1', '[', '{1:1}', ''])(
-  'skeletonOf refuses %j',
-  (text) => expect(() => skeletonOf(text, () => true, NO_LIMITS)).toThrow(SyntaxError),
-);
+test.each([
+  '[1,]',
+  '{"a":1,}',
+  '[1}',
+  '{"a":1]',
+  '[01]',
+  '[01,1]',
+  '[1.]',
+  '["\\x"]',
+  '["\n"]',
+  '[1] 1',
+  '[',
+  '{1:1}',
+  '',
+])('skeletonOf refuses %j', (text) => expect(() => skeletonOf(text, () => true, NO_LIMITS)).toThrow(SyntaxError));
 
 test('a skeleton leaves out the kept values, and counts the rest', () => {
   const json = '{"a": [{"v": [1, {"b": 2}]}, {"\\u0076": {} }], "v": [3]}';
