@@ -6,10 +6,11 @@
 import { isUtf8 } from 'node:buffer';
 import { errorCodes, type FastifyBodyParser, type FastifyInstance, type FastifyRequest } from 'fastify';
 import { KafkaError } from '../../protocol/errors.ts';
+import type { Scheduler, Slices } from '../platform/scheduler.ts';
 import type { IsKept } from './json-text.ts';
 import { isJsonValue } from './json-values.ts';
 import { type Problem, problem } from './problem.ts';
-import { InvalidJsonRequest, parseRequestJson } from './request-json.ts';
+import { InvalidJsonRequest, parseInSlices } from './request-json.ts';
 
 /** Fastify's error codes for unreadable bodies. */
 const WHY_UNREAD: Readonly<Record<string, string>> = {
@@ -17,34 +18,39 @@ const WHY_UNREAD: Readonly<Record<string, string>> = {
   FST_ERR_CTP_INVALID_MEDIA_TYPE: 'the body is not sent as JSON',
 };
 
-export function acceptJsonOfCurl(app: FastifyInstance): void {
+export function acceptJsonOfCurl(app: FastifyInstance, scheduler: Scheduler): void {
   // Fastify's own parsers accept text as a body, and refuse an empty body that a client declares as JSON.
   app.removeContentTypeParser(['application/json', 'text/plain']);
   const types = ['application/json', 'application/x-www-form-urlencoded'];
-  app.addContentTypeParser(types, { parseAs: 'buffer' }, jsonParser(isJsonValue));
+  app.addContentTypeParser(types, { parseAs: 'buffer' }, jsonParser(scheduler, isJsonValue));
 }
 
 /**
  * Refuses invalid UTF-8, which Fastify's parser replaces by U+FFFD. An empty body is undefined.
  */
-export function jsonParser(isKept?: IsKept): FastifyBodyParser<Buffer> {
-  return (_request, bytes, done) => {
-    let body: unknown;
-    try {
-      body = parseBody(bytes, isKept);
-    } catch (failure) {
-      return done(failure instanceof SyntaxError ? new errorCodes.FST_ERR_CTP_INVALID_JSON_BODY() : (failure as Error));
-    }
-    return done(null, body);
+export function jsonParser(scheduler: Scheduler, isKept?: IsKept): FastifyBodyParser<Buffer> {
+  return (request, bytes, done) => {
+    parseBody(bytes, isKept, slicesOf(request, scheduler)).then(
+      (body) => done(null, body),
+      (failure: Error) =>
+        done(failure instanceof SyntaxError ? new errorCodes.FST_ERR_CTP_INVALID_JSON_BODY() : failure),
+    );
   };
 }
 
-function parseBody(bytes: Buffer, isKept: IsKept | undefined): unknown {
+/** Slices that end with the connection, because the request's memory is no longer counted then. */
+export function slicesOf({ socket }: FastifyRequest, scheduler: Scheduler): Slices {
+  return scheduler.slices(() => {
+    if (socket.destroyed) throw new KafkaError('NETWORK_EXCEPTION', 'the client has disconnected');
+  });
+}
+
+async function parseBody(bytes: Buffer, isKept: IsKept | undefined, slices: Slices): Promise<unknown> {
   if (bytes.length === 0) return undefined;
   if (!isUtf8(bytes)) throw new InvalidJsonRequest('the body is not UTF-8');
   // Some Windows tools write a byte order mark.
   const text = bytes.toString().replace(/^\uFEFF/, '');
-  const body = parseRequestJson(text, isKept);
+  const body = await parseInSlices(text, isKept, slices);
   if (/proto|\\u00/.test(text) && hasPrototype(body)) {
     throw new InvalidJsonRequest('the body has a property __proto__ or constructor.prototype');
   }

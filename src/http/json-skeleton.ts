@@ -2,7 +2,7 @@
  * Validates JSON without building its values. `JSON.parse` cannot pause, and blocks the event loop for half a second on 4 MB of
  * tiny values. Most large bodies consist of record data, which is kept as text and so need not be parsed at all.
  */
-import { Char, type IsKept, MAX_PATH_LENGTH } from './json-text.ts';
+import { Char, type IsKept, MAX_PATH_LENGTH, type Steps, VALUES_PER_STEP } from './json-text.ts';
 
 const SCALAR = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?|true|false|null/y;
 const ESCAPE = /\\(?:["\\/bfnrt]|u[\da-fA-F]{4})/y;
@@ -18,7 +18,7 @@ export interface JsonLimits {
  * Returns the JSON with `0` in place of the kept objects and arrays, or undefined as soon as it exceeds a limit. Otherwise it
  * throws `SyntaxError` exactly if `JSON.parse` does.
  */
-export function skeletonOf(json: string, isKept: IsKept, limits: JsonLimits): string | undefined {
+export function* skeletonOf(json: string, isKept: IsKept, limits: JsonLimits): Steps<string | undefined> {
   /** The closing character of each open object or array. */
   const closers = new Uint8Array(json.length);
   /** Ends at a kept value. */
@@ -39,7 +39,8 @@ export function skeletonOf(json: string, isKept: IsKept, limits: JsonLimits): st
     return afterSpace(json, after(json, afterSpace(json, end), Char.COLON));
   };
 
-  for (let at = afterSpace(json, 0); ; ) {
+  for (let at = afterSpace(json, 0), count = 1; ; count++) {
+    if (count % VALUES_PER_STEP === 0) yield;
     const char = json.charCodeAt(at);
     if (keptDepth < 0 && (++values > limits.values || names.size > limits.names)) return undefined;
     if (char === Char.BRACE || char === Char.BRACKET) {

@@ -25,6 +25,18 @@ export type JsonPath = readonly (string | number)[];
 /** Whether the value at a path is record data, which keeps its text. */
 export type IsKept = (path: JsonPath) => boolean;
 
+/** Work that may pause between its steps. */
+export type Steps<T> = Generator<undefined, T>;
+export const VALUES_PER_STEP = 1024;
+
+/** Runs all steps without a pause. */
+export function runSteps<T>(steps: Steps<T>): T {
+  for (;;) {
+    const step = steps.next();
+    if (step.done === true) return step.value;
+  }
+}
+
 /** No request has message data at a deeper level. */
 export const MAX_PATH_LENGTH = 8;
 export const Char = {
@@ -49,40 +61,48 @@ export const Char = {
  * @param parsed the result of parsing `json`; it is changed and returned
  */
 export function keepText(parsed: unknown, json: string, isKept: IsKept): unknown {
-  const path: (string | number)[] = [];
-  // With a repeated property, `node` belongs to its last occurrence. That is visited last, so its text wins.
-  const visitChildren = (node: object, start: number): number => {
-    const isList = json.charCodeAt(start) === Char.BRACKET;
-    let at = afterSpace(json, start + 1);
-    for (let index = 0; !isClosing(json.charCodeAt(at)); index++) {
-      let key: string | number = index;
-      if (!isList) {
-        const end = afterString(json, at);
-        key = json.slice(at + 1, end - 1);
-        if (key.includes('\\')) key = String(JSON.parse(json.slice(at, end)));
-        at = afterSpace(json, afterSpace(json, end) + 1);
-      }
-      path.push(key);
-      at = afterSpace(json, visit(node, key, at));
-      path.pop();
-      if (json.charCodeAt(at) === Char.COMMA) at = afterSpace(json, at + 1);
-    }
-    return at + 1;
-  };
-  const visit = (parent: object, key: string | number, start: number): number => {
-    const node: unknown = Object.hasOwn(parent, key) ? Reflect.get(parent, key) : null;
-    const isObject = typeof node === 'object' && node !== null;
-    if ((isObject || typeof node === 'number') && isKept(path)) {
-      const end = afterValue(json, start);
-      Reflect.set(parent, key, new JsonText(json.slice(start, end)));
-      return end;
-    }
-    return isObject && isOpening(json.charCodeAt(start)) && path.length < MAX_PATH_LENGTH
-      ? visitChildren(node, start)
-      : afterValue(json, start);
-  };
-  if (typeof parsed === 'object' && parsed !== null) visitChildren(parsed, json.search(/[[{]/));
+  runSteps(keepTextSteps(parsed, json, isKept));
   return parsed;
+}
+
+export function* keepTextSteps(parsed: unknown, json: string, isKept: IsKept): Steps<void> {
+  if (typeof parsed !== 'object' || parsed === null) return;
+  yield* visitChildren(parsed, json.search(/[[{]/), { json, isKept, path: [], count: 0 });
+}
+
+interface Walk {
+  readonly json: string;
+  readonly isKept: IsKept;
+  readonly path: (string | number)[];
+  count: number;
+}
+
+/** With a repeated property, `node` belongs to its last occurrence. That is visited last, so its text wins. */
+function* visitChildren(node: object, start: number, walk: Walk): Steps<number> {
+  const { json, isKept, path } = walk;
+  const isList = json.charCodeAt(start) === Char.BRACKET;
+  let at = afterSpace(json, start + 1);
+  for (let index = 0; !isClosing(json.charCodeAt(at)); index++) {
+    let key: string | number = index;
+    if (!isList) {
+      const end = afterString(json, at);
+      key = json.slice(at + 1, end - 1);
+      if (key.includes('\\')) key = String(JSON.parse(json.slice(at, end)));
+      at = afterSpace(json, afterSpace(json, end) + 1);
+    }
+    path.push(key);
+    const child: unknown = Object.hasOwn(node, key) ? Reflect.get(node, key) : null;
+    const isObject = typeof child === 'object' && child !== null;
+    const keeps = (isObject || typeof child === 'number') && isKept(path);
+    const descends = !keeps && isObject && isOpening(json.charCodeAt(at)) && path.length < MAX_PATH_LENGTH;
+    const end = descends ? yield* visitChildren(child, at, walk) : afterValue(json, at);
+    if (keeps) Reflect.set(node, key, new JsonText(json.slice(at, end)));
+    path.pop();
+    at = afterSpace(json, end);
+    if (json.charCodeAt(at) === Char.COMMA) at = afterSpace(json, at + 1);
+    if (++walk.count % VALUES_PER_STEP === 0) yield;
+  }
+  return at + 1;
 }
 
 /** Like `JSON.stringify` for plain data, in which `JsonText` stands for its text. */

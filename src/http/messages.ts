@@ -1,13 +1,17 @@
 /** Converts between JSON and messages, for all routes. Dialects translate their names to these. */
 import type { ProduceOutcome } from '../client/delivery.ts';
 import type { ConsumedMessage, Message } from '../client/messages.ts';
+import type { Scheduler } from '../platform/scheduler.ts';
 import type { DecodedMessage } from '../schemas/wire.ts';
 import { stringify } from './json-text.ts';
 import { fromBytes, fromHeaders, toBytes, toHeaders, type ValueFormat } from './json-values.ts';
 import type { FromSchema } from './open-api/from-schema.ts';
 import type { record } from './open-api/schemas.ts';
+import { mapInSlices } from './sliced-json.ts';
 
 const HEADER_BYTES = 32;
+/** Longer lists are authorized before they are converted, and are converted in slices. */
+export const MANY_RECORDS = 1000;
 
 /** A message to write. */
 export type JsonRecord = FromSchema<typeof record>;
@@ -27,8 +31,9 @@ export function toMessage({ key, value, headers, partition, timestamp }: JsonRec
 }
 
 /** All messages of a list called `records`. */
-export function toMessages(records: readonly JsonRecord[]): Message[] {
-  return records.map((record, at) => toMessage(record, `records[${at}].`));
+export async function toMessages(records: readonly JsonRecord[], scheduler: Scheduler): Promise<Message[]> {
+  const convert = (record: JsonRecord, at: number) => toMessage(record, `records[${at}].`);
+  return records.length > MANY_RECORDS ? mapInSlices(records, convert, scheduler) : records.map(convert);
 }
 
 /**

@@ -2,8 +2,9 @@
 import { KafkaError } from '../../protocol/errors.ts';
 import { MAX_KEY_LENGTH } from '../collections/safe-keys.ts';
 import { checkPropertyNames, PropertyNameTooLong } from '../collections/untrusted-json.ts';
+import type { Slices } from '../platform/scheduler.ts';
 import { skeletonOf } from './json-skeleton.ts';
-import { type IsKept, JsonText, keepText } from './json-text.ts';
+import { type IsKept, JsonText, keepTextSteps, runSteps, type Steps } from './json-text.ts';
 
 /** Shorter texts are parsed quickly, whatever they contain. */
 const MIN_SCANNED_LENGTH = 128 * 1024;
@@ -28,23 +29,35 @@ export class InvalidJsonRequest extends KafkaError {
 
 /** Throws `SyntaxError` if the text is not JSON, and `InvalidJsonRequest` if it exceeds a limit. */
 export function parseRequestJson(text: string, isKept?: IsKept): unknown {
+  return runSteps(parseSteps(text, isKept));
+}
+
+/** Like `parseRequestJson`, but a long text is parsed in slices. The caller continues in a slice of its own. */
+export async function parseInSlices(text: string, isKept: IsKept | undefined, slices: Slices): Promise<unknown> {
+  if (text.length < MIN_SCANNED_LENGTH) return parseRequestJson(text, isKept);
+  const parsed = await slices.run(parseSteps(text, isKept));
+  await slices.pause();
+  return parsed;
+}
+
+function* parseSteps(text: string, isKept: IsKept | undefined): Steps<unknown> {
   let hasLongValue: boolean;
   try {
     hasLongValue = checkPropertyNames(text);
   } catch (cause) {
     throw cause instanceof PropertyNameTooLong ? new InvalidJsonRequest(cause.message, { cause }) : cause;
   }
-  const parsed: unknown = JSON.parse(text.length < MIN_SCANNED_LENGTH ? text : checkedSkeleton(text, isKept));
-  if (isKept !== undefined) keepText(parsed, text, isKept);
+  const parsed: unknown = JSON.parse(text.length < MIN_SCANNED_LENGTH ? text : yield* checkedSkeleton(text, isKept));
+  if (isKept !== undefined) yield* keepTextSteps(parsed, text, isKept);
   if (hasLongValue) checkNames(parsed);
   return parsed;
 }
 
 /** The text without its record data, if the rest is cheap to parse. */
-function checkedSkeleton(json: string, isKept: IsKept = () => false): string {
+function* checkedSkeleton(json: string, isKept: IsKept = () => false): Steps<string> {
   const scale = Math.ceil(json.length / LENGTH_OF_LIMITS);
   const limits = { values: scale * MAX_VALUES, names: scale * MAX_NAMES };
-  const skeleton = skeletonOf(json, isKept, limits);
+  const skeleton = yield* skeletonOf(json, isKept, limits);
   if (skeleton !== undefined) return skeleton;
   const excess = `${limits.values} values or ${limits.names} different property names`;
   throw new InvalidJsonRequest(`the JSON has more than ${excess} outside of record data; send smaller requests`);

@@ -3,13 +3,13 @@ import type { Scheduler } from '../platform/scheduler.ts';
 /** Converts the items one after the other, in slices. */
 export async function mapInSlices<T, R>(
   items: readonly T[],
-  convert: (item: T) => R | Promise<R>,
+  convert: (item: T, index: number) => R | Promise<R>,
   scheduler: Scheduler,
 ): Promise<R[]> {
   const slices = scheduler.slices().begin();
   const results: R[] = [];
   for (const item of items) {
-    const result = convert(item);
+    const result = convert(item, results.length);
     results.push(result instanceof Promise ? await result : result);
     if (slices.isOver) await slices.pause();
   }

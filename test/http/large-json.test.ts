@@ -4,7 +4,9 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { skeletonOf } from '../../src/http/json-skeleton.ts';
 import { JsonText, stringify } from '../../src/http/json-text.ts';
 import { isJsonValue } from '../../src/http/json-values.ts';
-import { parseRequestJson } from '../../src/http/request-json.ts';
+import { parseInSlices, parseRequestJson } from '../../src/http/request-json.ts';
+import type { Clock } from '../../src/platform/clock.ts';
+import { Scheduler } from '../../src/platform/scheduler.ts';
 import { JSON_SHAPES } from '../fuzz/corpus/hostile.ts';
 
 const NO_LIMITS = { values: Infinity, names: Infinity };
@@ -30,7 +32,8 @@ test('skeletonOf accepts the same texts as JSON.parse', () => {
       text = text.slice(0, at) + inserted + text.slice(at + removed);
     }
     const isJson = succeeds(() => JSON.parse(text));
-    for (const isKept of [true, false]) expect(succeeds(() => skeletonOf(text, () => isKept, NO_LIMITS))).toBe(isJson);
+    for (const isKept of [true, false])
+      expect(succeeds(() => [...skeletonOf(text, () => isKept, NO_LIMITS)])).toBe(isJson);
   });
   fc.assert(property, { numRuns: 5000, seed: 58 });
 });
@@ -49,12 +52,12 @@ test.each([
   '[',
   '{1:1}',
   '',
-])('skeletonOf refuses %j', (text) => expect(() => skeletonOf(text, () => true, NO_LIMITS)).toThrow(SyntaxError));
+])('skeletonOf refuses %j', (text) => expect(() => [...skeletonOf(text, () => true, NO_LIMITS)]).toThrow(SyntaxError));
 
 test('a skeleton leaves out the kept values, and counts the rest', () => {
   const json = '{"a": [{"v": [1, {"b": 2}]}, {"\\u0076": {} }], "v": [3]}';
   const within = (values: number, names: number) =>
-    skeletonOf(json, (path) => ['a,0,v', 'a,1,v'].includes(path.join()), { values, names });
+    skeletonOf(json, (path) => ['a,0,v', 'a,1,v'].includes(path.join()), { values, names }).next().value;
   expect(within(8, 3)).toBe('{"a": [{"v": 0}, {"\\u0076": 0 }], "v": [3]}');
   expect([within(7, 3), within(8, 2)]).toEqual([undefined, undefined]);
 });
@@ -77,6 +80,23 @@ test('10,000 records with ten headers each are within the limits', () => {
   const record = { topic: 't', key: 'k', value: { json: { a: [1] } }, partition: 0, timestamp: 1, headers };
   const text = JSON.stringify({ records: Array(10_000).fill(record) });
   expect(stringify(parseRequestJson(text, isJsonValue)) === text).toBe(true);
+});
+
+test.each([
+  ['a large value', `{"value":{"json":${JSON_SHAPES['many objects'](1_000_000)}}}`, 100, Infinity],
+  ['many records', JSON.stringify({ records: Array(10_000).fill({ value: { json: [1] } }) }), 50, Infinity],
+  ['a small body', '{"value":{"json":[1]}}', 0, 0],
+])('turns of the event loop while %s is parsed', async (_name, text, min, max) => {
+  let [nowMs, turns] = [0, 0];
+  const nextTurn = (run: () => void): void => {
+    turns++;
+    setImmediate(run);
+  };
+  // Each step uses up a slice.
+  const scheduler = new Scheduler({ monotonic: () => nowMs++, nextTurn } as Clock);
+  expect(stringify(await parseInSlices(text, isJsonValue, scheduler.slices())) === text).toBe(true);
+  expect(turns).toBeGreaterThanOrEqual(min);
+  expect(turns).toBeLessThanOrEqual(max);
 });
 
 test('white space is removed between tokens, and not in strings', () => {

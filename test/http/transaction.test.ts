@@ -63,6 +63,15 @@ describe('POST /transaction', () => {
     expect(await values(http, 'bills', '&isolation=read_uncommitted')).toEqual(['aborted', 'committed']);
   });
 
+  test('with a missing topic fails at once, and writes nothing', async () => {
+    const http = await startHttp({ ...settings, 'auto.create.topics.enable': 'false' });
+    await http.call('POST', '/topics', { name: 'bills', partitions: 1 });
+    const records = ['bills', 'missing'].map((topic) => ({ topic, value: 'v' }));
+    const refused = await http.call('POST', '/transaction', { records });
+    expect([refused.status, refused.body.error]).toEqual([404, 'UNKNOWN_TOPIC_OR_PARTITION']);
+    expect(await values(http, 'bills', '&isolation=read_uncommitted')).toEqual([]);
+  });
+
   test('of a member of the group is refused after a rebalance', async () => {
     const http = await startHttp(settings);
     for (const name of ['orders', 'bills']) await http.call('POST', '/topics', { name, partitions: 1 });

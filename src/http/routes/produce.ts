@@ -5,7 +5,7 @@ import type { LocalClient } from '../../client/local/local-client.ts';
 import type { Message } from '../../client/messages.ts';
 import type { HttpContext } from '../context.ts';
 import type { KeptAnswer, Outcome } from '../idempotence.ts';
-import { type JsonRecord, toJsonOutcome, toMessage, toMessages } from '../messages.ts';
+import { type JsonRecord, MANY_RECORDS, toJsonOutcome, toMessage, toMessages } from '../messages.ts';
 import type { FromSchema } from '../open-api/from-schema.ts';
 import { failures, record, schemaChoice, topicName, writtenOffsets } from '../open-api/schemas.ts';
 import { Producers, type UnfinishedProduce } from '../producers.ts';
@@ -39,7 +39,9 @@ export function produceRoutes(app: FastifyInstance, context: HttpContext): void 
     async (request, reply) => {
       const { body } = request;
       const { 'idempotency-key': key } = request.headers;
-      const messagesFor = (client: LocalClient) => encoded(messagesOf(body), body, client, request, context);
+      if ((body.records?.length ?? 0) > MANY_RECORDS) context.checkMayWrite(request, body.topic);
+      const messagesFor = async (client: LocalClient) =>
+        encoded(await messagesOf(body, context), body, client, request, context);
       if (key === undefined) {
         const client = context.clientOf(request);
         const messages = await messagesFor(client);
@@ -75,9 +77,12 @@ function refuseBoth(single: JsonRecord): void {
   }
 }
 
-function messagesOf({ topic, records, ...single }: ProduceBody): Message[] {
+function messagesOf(
+  { topic, records, ...single }: ProduceBody,
+  { scheduler }: HttpContext,
+): Message[] | Promise<Message[]> {
   if (records !== undefined) refuseBoth(single);
-  return records === undefined ? [toMessage(single)] : toMessages(records);
+  return records === undefined ? [toMessage(single)] : toMessages(records, scheduler);
 }
 
 /** The first error if no record was written. */

@@ -44,17 +44,19 @@ export function transactionRoutes(app: FastifyInstance, context: HttpContext): v
     },
     async (request, reply) => {
       const { records, consumed = [] } = request.body;
-      const messages = toMessages(records);
       const offsets = consumed.map(toOffsets);
       const members = consumed.map(({ member }) => (member === undefined ? undefined : parseMember(member)));
-      const commit = (client: LocalClient): Promise<KeptAnswer> =>
-        transactions.run(client.cluster, async (transaction) => {
+      const commit = async (client: LocalClient): Promise<KeptAnswer> => {
+        const messages = await toMessages(records, context.scheduler);
+        await refuseMissingTopics(client, records);
+        return transactions.run(client.cluster, async (transaction) => {
           const outcomes = await sendAll(transaction, records, messages);
           for (const [i, { group }] of consumed.entries()) {
             await transaction.commitOffsets(group, offsets[i]!, members[i]);
           }
           return { status: 200, text: JSON.stringify({ offsets: outcomes.map(toJsonOutcome) }) };
         });
+      };
       const { 'idempotency-key': key } = request.headers;
       // Continues when the client disconnects. Otherwise the transaction would stay open until its time-out.
       if (key === undefined) return send(reply, await context.outliving(request, commit));
@@ -115,6 +117,15 @@ function bodySchema(maxItems: number) {
       },
     ],
   } as const;
+}
+
+/** The transaction itself would wait for a missing topic until its timeout. It retries or reports all other errors. */
+async function refuseMissingTopics(client: LocalClient, records: readonly { readonly topic: string }[]): Promise<void> {
+  try {
+    for (const topic of new Set(records.map((record) => record.topic))) await client.topicMetadata(topic);
+  } catch (failure) {
+    if (!(failure instanceof KafkaError) || failure.error === 'UNKNOWN_TOPIC_OR_PARTITION') throw failure;
+  }
 }
 
 /** Sends the records of each topic together, and returns the results in the order of the records. */

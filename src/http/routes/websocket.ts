@@ -53,6 +53,7 @@ export function webSocketRoutes(app: FastifyInstance, context: HttpContext): voi
       serveProducer({
         socket,
         share,
+        scheduler: context.scheduler,
         wire: wireOf(socket),
         client: context.clientOf(request),
         topic: request.params.name,

@@ -29,7 +29,7 @@ export async function schemaRegistryApp(options: BaseAppOptions): Promise<Fastif
   addRules(app, options);
   // Clients send several types, and curl that of forms. `Origins` refuses what pages of other origins send without asking.
   app.removeAllContentTypeParsers();
-  app.addContentTypeParser('*', { parseAs: 'buffer' }, jsonParser());
+  app.addContentTypeParser('*', { parseAs: 'buffer' }, jsonParser(context.scheduler));
   const registry = await context.schemaRegistry();
   await app.register(async (scope) => {
     answerFailures(scope, context.logger, toError, TYPE);

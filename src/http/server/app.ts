@@ -74,7 +74,7 @@ export async function httpApp(options: AppOptions): Promise<FastifyInstance> {
     adminApis(app, context, aboutBroker);
   }
   if (tests !== undefined) testRoutes(app, tests);
-  acceptJsonOfCurl(app);
+  acceptJsonOfCurl(app, context.scheduler);
   describeApi();
   return app;
 }

@@ -49,6 +49,24 @@ export function watch(options: WatchOptions): void {
     share.release();
   });
   countPartialFrames(options);
+  readInTurns(options);
+}
+
+/**
+ * Node reads up to 2 MB from a connection in one turn of the event loop, which can be 350,000 frames. The option
+ * `allowSynchronousEvents` of `ws` would take a turn for each frame, and so break up the batches of producers.
+ */
+function readInTurns({ socket, connection, context }: WatchOptions): void {
+  let bytes = 0;
+  connection.on('data', (piece: Buffer) => {
+    bytes += piece.length;
+    if (bytes < READ_BYTES / 2) return;
+    bytes = 0;
+    connection.pause();
+    context.scheduler.wait('long', () => {
+      if (!socket.isPaused) connection.resume();
+    });
+  });
 }
 
 /**

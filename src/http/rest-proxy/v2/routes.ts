@@ -4,8 +4,8 @@ import { isUtf8 } from 'node:buffer';
 import type { FastifyInstance } from 'fastify';
 import { systemRandom } from '../../../platform/random.ts';
 import type { HttpContext } from '../../context.ts';
-import { jsonParser } from '../../json-bodies.ts';
-import { InvalidJsonRequest, parseRequestJson } from '../../request-json.ts';
+import { jsonParser, slicesOf } from '../../json-bodies.ts';
+import { InvalidJsonRequest, parseInSlices } from '../../request-json.ts';
 import { answerFailures, RestError } from '../rest-error.ts';
 import { ConsumerInstances } from './consumer-instances.ts';
 import { consumerRoutes } from './consumers.ts';
@@ -29,16 +29,17 @@ export async function restV2Routes(app: FastifyInstance, context: HttpContext): 
   app.addHook('onClose', closeAll);
   context.onReset(() => instances.abandonAll());
   await app.register(async (v2) => {
-    v2.addContentTypeParser('application/json', { parseAs: 'buffer' }, jsonParser(isRecordData));
-    v2.addContentTypeParser<Buffer>(/^application\/vnd\.kafka/, { parseAs: 'buffer' }, (_request, bytes, done) => {
+    v2.addContentTypeParser('application/json', { parseAs: 'buffer' }, jsonParser(context.scheduler, isRecordData));
+    v2.addContentTypeParser<Buffer>(/^application\/vnd\.kafka/, { parseAs: 'buffer' }, (request, bytes, done) => {
       if (!isUtf8(bytes)) return done(new RestError(RestCode.UNPROCESSABLE, 'the body is not UTF-8'));
-      const text = bytes.toString();
-      try {
-        done(null, text === '' ? undefined : parseRequestJson(text, isRecordData));
-      } catch (cause) {
-        const why = cause instanceof InvalidJsonRequest ? cause.message : 'the body is not JSON';
-        done(new RestError(RestCode.UNPROCESSABLE, why, { cause }));
-      }
+      if (bytes.length === 0) return done(null, undefined);
+      parseInSlices(bytes.toString(), isRecordData, slicesOf(request, context.scheduler)).then(
+        (body) => done(null, body),
+        (cause: unknown) => {
+          const why = cause instanceof InvalidJsonRequest ? cause.message : 'the body is not JSON';
+          done(new RestError(RestCode.UNPROCESSABLE, why, { cause }));
+        },
+      );
     });
     answerFailures(v2, context.logger, restError, V2_TYPE);
     v2.addHook('onSend', async (_request, reply, payload) => {

@@ -72,13 +72,13 @@ export function topicRoutes(app: FastifyInstance, context: HttpContext): void {
   });
   app.post<{ Params: TopicParams }>('/topics/:name', async (request) => {
     const { name: topic } = request.params;
-    return produce(context.clientOf(request), topic, request.body, request.headers['content-type']);
+    return produce(context, context.clientOf(request), topic, request.body, request.headers['content-type']);
   });
   app.post<{ Params: TopicParams }>('/topics/:name/partitions/:partition', async (request) => {
     const client = context.clientOf(request);
     const { name: topic } = request.params;
     const { partitionIndex } = await partitionOf(client, request.params);
-    return produce(client, topic, request.body, request.headers['content-type'], partitionIndex);
+    return produce(context, client, topic, request.body, request.headers['content-type'], partitionIndex);
   });
   app.get('/brokers', async (request) => {
     const { brokers } = await context.clientOf(request).metadata([]);
@@ -115,6 +115,7 @@ async function configsOf(client: LocalClient, topic: string): Promise<Record<str
 }
 
 async function produce(
+  { scheduler }: HttpContext,
   client: LocalClient,
   topic: string,
   body: unknown,
@@ -127,7 +128,7 @@ async function produce(
     value: toJsonValue(value, format, `records[${at}].value`),
     partition: onlyPartition ?? wanted ?? undefined,
   }));
-  const outcomes = await client.produce(topic, toMessages(given));
+  const outcomes = await client.produce(topic, await toMessages(given, scheduler));
   return {
     offsets: outcomes.map(({ partition, offset, error }) => {
       if (error === null) return { partition, offset, error_code: null, error: null };

@@ -13,10 +13,11 @@ import type { JsonValue } from '../../json-values.ts';
 import { toMessage } from '../../messages.ts';
 import type { FromSchema } from '../../open-api/from-schema.ts';
 import { produceEach } from '../../produce-each.ts';
-import { parseRequestJson } from '../../request-json.ts';
+import { parseInSlices } from '../../request-json.ts';
 import { Schemas } from '../../schemas.ts';
 import type { Admitted } from '../../server/admission.ts';
 import { loginEnded } from '../../server/authentication.ts';
+import { mapInSlices } from '../../sliced-json.ts';
 import { RestError } from '../rest-error.ts';
 import { JsonStream, JsonStreamError } from './json-stream.ts';
 import type { Json } from './resource.ts';
@@ -69,7 +70,7 @@ interface Target {
 }
 
 export async function recordRoutes(app: FastifyInstance, context: HttpContext): Promise<void> {
-  app.addContentTypeParser('application/json', { parseAs: 'buffer' }, jsonParser(isRecordData));
+  app.addContentTypeParser('application/json', { parseAs: 'buffer' }, jsonParser(context.scheduler, isRecordData));
   app.post<{ Params: TopicParams; Body: Json | undefined }>(`${RECORDS}::batch`, async (request, reply) => {
     const { client, clusterId } = await Scope.of(context, request);
     const target = { client, clusterId, topic: request.params.topic };
@@ -79,7 +80,7 @@ export async function recordRoutes(app: FastifyInstance, context: HttpContext): 
     if (new Set(entries.map(idOf)).size < entries.length) {
       throw new RestError(BATCH_ERROR, 'Batch entry IDs are not distinct.');
     }
-    const reports = await produce(target, entries.map(parsed));
+    const reports = await produce(target, await mapInSlices(entries, parsed, context.scheduler));
     const withIds = reports.map((report, at) => ({ id: idOf(entries[at], at), ...report }));
     reply.status(207);
     return {
@@ -100,7 +101,7 @@ export async function recordRoutes(app: FastifyInstance, context: HttpContext): 
       const share = context.admitted(request);
       // The stream may last any time and reserves memory only for records in progress.
       share.last();
-      const reports = reportsOf(target, request.body, context.config.httpRequestMaxBytes, share);
+      const reports = reportsOf(target, request.body, context, share);
       const first = await reports.next();
       if (first.done === true) throw badRequest('the body contains no record');
       reply.status(first.value.error_code > 999 ? Math.floor(first.value.error_code / 100) : first.value.error_code);
@@ -125,10 +126,19 @@ function isRecordData(path: JsonPath): boolean {
 async function* reportsOf(
   target: Target & { readonly login: Login },
   body: Readable,
-  maxBytes: number,
+  { config, scheduler }: HttpContext,
   share: Admitted,
 ): AsyncGenerator<Report> {
-  const stream = new JsonStream(maxBytes);
+  const stream = new JsonStream(config.httpRequestMaxBytes);
+  const read = async (text: string): Promise<Parsed | RestError> => {
+    try {
+      return parsed(await parseInSlices(text, isRecordData, scheduler.slices()));
+    } catch (failure) {
+      return failure instanceof SyntaxError
+        ? badRequest(`a record is not JSON: ${failure.message}`)
+        : restV3Error(failure);
+    }
+  };
   let heldBytes = 0;
   try {
     for await (const chunk of body) {
@@ -141,18 +151,7 @@ async function* reportsOf(
         return;
       }
       heldBytes += chunk.length;
-      yield* await produce(
-        target,
-        stream.push(chunk).map((text) => {
-          try {
-            return parsed(parseRequestJson(text, isRecordData));
-          } catch (failure) {
-            return failure instanceof SyntaxError
-              ? badRequest(`a record is not JSON: ${failure.message}`)
-              : restV3Error(failure);
-          }
-        }),
-      );
+      yield* await produce(target, await mapInSlices(stream.push(chunk), read, scheduler));
       const doneBytes = Math.max(0, heldBytes - stream.begunChars);
       share.shrink(doneBytes);
       heldBytes -= doneBytes;
