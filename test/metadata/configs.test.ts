@@ -44,6 +44,26 @@ describe('incrementalAlterConfigs', () => {
     expect(configsOf(TOPIC, 't')).toMatchObject({ 'cleanup.policy': 'compact' });
   });
 
+  it.each([APPEND, SUBTRACT])('does not search a long list for each element in operation %i', async (operation) => {
+    const name = 'cleanup.policy';
+    const list = (prefix: number) => Array.from({ length: 1000 }, (_, i) => `${prefix}-${i}`).join();
+    await alter(TOPIC, 't', [name, SET, list(1)]);
+    const { includes } = Array.prototype;
+    let searchedElements = 0;
+    // Not `vi.spyOn`, which searches arrays itself.
+    Array.prototype.includes = function (this: unknown[], ...args) {
+      searchedElements += this.length;
+      return includes.apply(this, args);
+    };
+    try {
+      expect(await alter(TOPIC, 't', [name, operation, list(2)])).toBeNull();
+    } finally {
+      Array.prototype.includes = includes;
+    }
+    expect(searchedElements).toBeLessThan(100_000);
+    expect(configsOf(TOPIC, 't')[name]).toBe(operation === APPEND ? `${list(1)},${list(2)}` : list(1));
+  });
+
   it('holds brokers, their default, groups and client metrics', async () => {
     expect(await alter(BROKER, '', ['log.cleaner.threads', SET, '2'])).toBeNull();
     expect(await alter(BROKER, '1', ['log.cleaner.threads', SET, '3'])).toBeNull();

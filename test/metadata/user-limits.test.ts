@@ -60,6 +60,23 @@ it('no more than 10,000 ACLs are taken away by a request', { tags: 'long' }, asy
   expect(securityRecords(test.node.image()).acls.size).toBe(0);
 });
 
+it.each([
+  { problem: 'need more than 1000000 comparisons with ACLs', allowed: 1000, host: '10.0.0.1', left: 1000 },
+  { problem: 'have more than 100000 matches together', allowed: 100, host: null, left: 0 },
+])('DeleteAcls is refused if its filters $problem', async ({ problem, allowed, host, left }) => {
+  const requests = requestsTo(test.node.controller);
+  await requests.createAcls(acls(0, 1000));
+  const filters = (length: number) =>
+    Array.from({ length }, () => ({ ...acls(0, 1)[0]!, resourceName: null, principal: null, host }));
+  await expect(requests.deleteAcls(filters(allowed + 1))).rejects.toMatchObject({
+    error: 'INVALID_REQUEST',
+    message: expect.stringContaining(problem),
+  });
+  expect(securityRecords(test.node.image()).acls.size).toBe(1000);
+  await requests.deleteAcls(filters(allowed));
+  expect(securityRecords(test.node.image()).acls.size).toBe(left);
+});
+
 describe('a request that asks for more than the memory holds is refused before it is carried out', () => {
   const names = (count: number) => Array.from({ length: count }, (_, index) => `t${index}`);
 

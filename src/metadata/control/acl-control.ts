@@ -22,6 +22,9 @@ import { metadataVersionName } from '../releases.ts';
 import { checkUserRecords, type Decision, RecordWriter } from './decision.ts';
 
 const MOST_REMOVED_AT_ONCE = 10_000;
+/** Limits the work of a DeleteAcls request, and the size of its response. Its first filter is always allowed. */
+const MAX_COMPARISONS = 1_000_000;
+const MAX_MATCHES = 100_000;
 
 /** Returns a result for each ACL: null if it exists now. */
 export function createAcls(
@@ -55,11 +58,22 @@ export function deleteAcls(
   const writer = new RecordWriter(state);
   const removed = new Map<string, MetadataRecord>();
   const candidatesOf = aclIndex([...securityRecords(state).acls]);
-  const answer = filters.map((filter) => {
+  let comparisons = 0;
+  let matches = 0;
+  const answer = filters.map((filter, index) => {
     const error = invalidFilter(filter);
     if (error !== undefined) return new KafkaError('INVALID_REQUEST', error);
-    const matching = candidatesOf(filter).filter(([, acl]) => matchesAcl(filter, acl));
-    for (const [id] of matching) removed.set(id, writer.write('RemoveAccessControlEntryRecord', { id }));
+    const candidates = candidatesOf(filter);
+    comparisons += candidates.length;
+    if (index > 0 && comparisons > MAX_COMPARISONS) {
+      throw tooManyFilters(`need more than ${MAX_COMPARISONS} comparisons with ACLs`);
+    }
+    const matching = candidates.filter(([, acl]) => matchesAcl(filter, acl));
+    matches += matching.length;
+    if (index > 0 && matches > MAX_MATCHES) throw tooManyFilters(`have more than ${MAX_MATCHES} matches together`);
+    for (const [id] of matching) {
+      if (!removed.has(id)) removed.set(id, writer.write('RemoveAccessControlEntryRecord', { id }));
+    }
     if (removed.size > MOST_REMOVED_AT_ONCE) {
       throw new KafkaError(
         'INVALID_REQUEST',
@@ -69,6 +83,13 @@ export function deleteAcls(
     return matching.map(([, acl]) => acl);
   });
   return { records: [...removed.values()], answer };
+}
+
+function tooManyFilters(problem: string): KafkaError {
+  return new KafkaError(
+    'INVALID_REQUEST',
+    `The filters ${problem}. Send fewer filters per request, or give each a principal or an exact resource name.`,
+  );
 }
 
 type AclEntry = readonly [id: string, acl: Acl];

@@ -1,5 +1,6 @@
 /** Dynamic configs of topics, brokers, groups and client metrics subscriptions, with Kafka's checks. */
 import { KafkaError, toKafkaError } from '../../../protocol/errors.ts';
+import { textKey } from '../../collections/safe-keys.ts';
 import type { ControllerConfig } from '../controller-config.ts';
 import {
   AlterConfigOp,
@@ -115,9 +116,7 @@ function newValues(
         }
         const before = parts(current.get(name) ?? config.defaultConfig(resourceType, name) ?? '');
         const given = parts(value ?? '');
-        const after = isAppend
-          ? [...before, ...given.filter((part) => !before.includes(part))]
-          : before.filter((part) => !given.includes(part));
+        const after = isAppend ? [...before, ...without(given, before)] : without(before, given);
         changes.set(name, after.join(','));
         break;
       }
@@ -126,6 +125,11 @@ function newValues(
     }
   }
   return changes;
+}
+
+function without(list: readonly string[], unwanted: readonly string[]): string[] {
+  const excluded = new Set(unwanted.map(textKey));
+  return list.filter((part) => !excluded.has(textKey(part)));
 }
 
 function parts(list: string): string[] {
