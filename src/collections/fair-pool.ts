@@ -1,3 +1,5 @@
+import { textKey } from './safe-keys.ts';
+
 /**
  * A client may hold this multiple of what stays free. A lone client gets 80 % of a pool, the next one 80 % of the rest, and so
  * on. Clients that keep releasing and taking converge on equal shares.
@@ -6,7 +8,7 @@ const SHARE_OF_FREE = 4;
 
 /** The key under which a client's use of a pool is counted: its principal, or its address if it is anonymous. */
 export function poolClient(principal: string | undefined, address: string): string {
-  return principal === undefined || principal === 'User:ANONYMOUS' ? address : principal;
+  return principal === undefined || principal === 'User:ANONYMOUS' ? address : textKey(principal);
 }
 
 /**

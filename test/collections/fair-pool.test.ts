@@ -57,6 +57,12 @@ test('FairMemory: bytes beyond a share stop their client, but not others', () =>
   expect([memory.heldBytes, memory.available('a')]).toEqual([0, 800]);
 });
 
+test('poolClient() shortens principals that V8 would hash by their length alone', () => {
+  const [a, b] = ['a', 'b'].map((last) => poolClient(`User:${'x'.repeat(16_400)}${last}`, '192.0.2.1'));
+  expect(a!.length).toBeLessThan(16_384);
+  expect(a).not.toBe(b);
+});
+
 test('poolClient() is the principal, or the address of an anonymous client', () => {
   expect(poolClient('User:alice', '192.0.2.1')).toBe('User:alice');
   expect(poolClient('User:ANONYMOUS', '192.0.2.1')).toBe('192.0.2.1');
