@@ -200,7 +200,7 @@ try {
 }
 
 /**
- * Changes two settings of V8. This runs only after the broker is ready, because Node then compiles its own code again,
+ * Changes three settings of V8. This runs only after the broker is ready, because Node then compiles its own code again,
  * which would delay the start by 15 ms.
  */
 async function tuneEngine(): Promise<void> {
@@ -211,4 +211,6 @@ async function tuneEngine(): Promise<void> {
   // V8 takes the objects of waiting requests for long-lived, and allocates their successors in the old generation. There
   // they keep whole requests alive, and full collections make the p99 of a work queue several times as long.
   setFlagsFromString('--no-allocation-site-pretenuring');
+  // By default V8 lets the heap grow to four times the live data before it collects, which multiplies every memory limit.
+  setFlagsFromString('--heap-growing-percent=100');
 }
