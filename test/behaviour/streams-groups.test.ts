@@ -1,6 +1,10 @@
 /** Streams groups (KIP-1071) over the wire. Expected errors and messages are those of Apache Kafka. */
 import { expect, it } from 'vitest';
 import { ErrorCode } from '../../protocol/errors.ts';
+import {
+  shareGroupHeartbeatRequest,
+  shareGroupHeartbeatResponse,
+} from '../../protocol/schema/76-share-group-heartbeat.ts';
 import { AclOperation, CLUSTER_NAME, ResourceType } from '../../src/metadata/image/acls.ts';
 import { ConfigResource } from '../../src/metadata/image/image.ts';
 import * as api from '../support/apis.ts';
@@ -55,6 +59,26 @@ it('the broker creates internal topics, with a permission for them alone, and th
   ];
   const { results } = await client.request(api.describeConfigs, 4, { resources });
   expect(results[0]?.configs).toMatchObject([{ value: 'compact' }]);
+});
+
+it('a heartbeat that is too large to store is an invalid request', async () => {
+  const { client, join } = await start();
+  await eventually(async () => expect(await join()).toMatchObject({ errorCode: 0 }));
+  const names = Array.from({ length: 1200 }, (_, i) => `${i}`.padEnd(1000, 'x'));
+  const member = { memberId: 'b', rebalanceTimeoutMs: 60_000 };
+  const refused = { errorCode: ErrorCode.INVALID_REQUEST, errorMessage: expect.stringContaining('max.message.bytes') };
+  const streams = {
+    ...{ groupId: 's', ...member, activeTasks: [], standbyTasks: [], warmupTasks: [] },
+    topology: { subtopologies: [{ subtopologyId: '0', sourceTopics: ['orders'] }] },
+    clientTags: names.map((key) => ({ key, value: '' })),
+  };
+  expect(await client.request(api.streamsGroupHeartbeat, 1, streams)).toMatchObject(refused);
+  const consumer = { groupId: 'c', ...member, subscribedTopicNames: names, topicPartitions: [] };
+  expect(await client.request(api.consumerGroupHeartbeat, 1, consumer)).toMatchObject(refused);
+  const share = { groupId: 'q', memberId: 'b', subscribedTopicNames: names };
+  expect(await client.request([shareGroupHeartbeatRequest, shareGroupHeartbeatResponse], 1, share)).toMatchObject(
+    refused,
+  );
 });
 
 it('members hear why a topic cannot be created', async () => {

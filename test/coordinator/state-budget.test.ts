@@ -220,6 +220,18 @@ it('task offsets beyond the share are ignored, and the heartbeat succeeds', asyn
   expect(await retained('second', 800)).toBe(800);
 });
 
+it('task offsets beyond the share are not indexed', async () => {
+  const { mallory } = await start();
+  const { memberEpoch } = await joinStreams(mallory, 'g');
+  // Indexing would find the duplicates.
+  const errorOf = async (length: number) => {
+    const taskOffsets = Array.from({ length }, () => ({ subtopologyId: '0', partition: 0, offset: 1 }));
+    const beat = { groupId: 'g', memberId: 'a', memberEpoch, taskOffsets };
+    return (await mallory.request(api.streamsGroupHeartbeat, 1, beat)).errorCode;
+  };
+  expect([await errorOf(2), await errorOf(10_000)]).toEqual([ErrorCode.INVALID_REQUEST, ErrorCode.NONE]);
+});
+
 it('state above the budget is loaded, and leaves half of the budget to clients', async () => {
   let { samsa, mallory } = await start();
   const counts: number[] = [];

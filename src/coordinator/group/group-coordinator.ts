@@ -16,7 +16,7 @@ import type { Random } from '../../platform/random.ts';
 import type { Scheduler } from '../../platform/scheduler.ts';
 import type { Coordinator } from '../coordinators.ts';
 import { CoordinatorRuntime } from '../runtime/coordinator-runtime.ts';
-import { asCoordinatorError, toCoordinatorError } from '../runtime/errors.ts';
+import { asCoordinatorError, rethrowForHeartbeat, toCoordinatorError } from '../runtime/errors.ts';
 import type { PartitionWriter, TransactionEnd } from '../runtime/partition-writer.ts';
 import type { StateBudget } from '../runtime/state-budget.ts';
 import { LATEST } from '../runtime/timeline.ts';
@@ -248,7 +248,7 @@ export class GroupCoordinator implements Coordinator {
       'consumer-heartbeat',
       (state) => consumerHeartbeat(state, request, client, patternError),
       payer,
-    );
+    ).catch(rethrowForHeartbeat);
   }
 
   /** Answers a member of a streams group (KIP-1071). */
@@ -258,7 +258,7 @@ export class GroupCoordinator implements Coordinator {
       'streams-heartbeat',
       (state) => streamsHeartbeat(state, request, client),
       payer,
-    );
+    ).catch(rethrowForHeartbeat);
   }
 
   /** Resolves with an error for each offset, or NONE. */

@@ -26,6 +26,18 @@ export function asCoordinatorError(failure: unknown): KafkaError {
   return new KafkaError(error, toKafkaError(failure).message, { cause: failure });
 }
 
+/**
+ * Reports records that are too large as the client's error. Kafka responds with UNKNOWN_SERVER_ERROR, which Samsa would log
+ * as its own failure. Both are fatal for a member.
+ * @param failure a result of `asCoordinatorError`
+ */
+export function rethrowForHeartbeat(failure: Error): never {
+  const { cause } = failure;
+  if (!(cause instanceof KafkaError && cause.error === 'MESSAGE_TOO_LARGE')) throw failure;
+  const fix = 'Send less metadata, or raise max.message.bytes of __consumer_offsets.';
+  throw new KafkaError('INVALID_REQUEST', `The group cannot store this heartbeat: ${cause.message}. ${fix}`, { cause });
+}
+
 export function notCoordinator(what: string): KafkaError {
   return new KafkaError('NOT_COORDINATOR', `this broker does not coordinate ${what}`);
 }

@@ -2,9 +2,11 @@
  * The share groups of a group coordinator. Changes of their state take three steps: a record announces the change, the share
  * coordinators make it, and a record confirms it. Methods reject with a `KafkaError` if the whole request fails.
  */
+
 import { type KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
 import type { MetadataImage } from '../../../metadata/image/image.ts';
 import type { Logger } from '../../../platform/logging/logger.ts';
+import { rethrowForHeartbeat } from '../../runtime/errors.ts';
 import type { Offset } from '../../runtime/timeline.ts';
 import type { Persister, StateSummary } from '../../share/persister.ts';
 import type { Assignment } from '../assignors/assignor.ts';
@@ -49,7 +51,7 @@ export class ShareGroups {
     checkShareHeartbeat(request);
     const { groupId } = request;
     const beat = (state: GroupState) => shareHeartbeat(state, request, client);
-    const outcome = await this.#options.write(groupId, 'share-heartbeat', beat, payer);
+    const outcome = await this.#options.write(groupId, 'share-heartbeat', beat, payer).catch(rethrowForHeartbeat);
     if (outcome.needsState && !this.#changes.has(groupId))
       void this.#inTurn(groupId, () => this.#initializeNew(groupId, payer));
     return outcome.answer;

@@ -23,6 +23,7 @@ import { progress, type Turn, updatedDetails } from './progress.ts';
 import {
   checkHeartbeat,
   checkReportedTasks,
+  countOffsets,
   type StreamsClient,
   type StreamsHeartbeat,
   type StreamsOutcome,
@@ -31,6 +32,9 @@ import {
 import { isStatus, type Status, status } from './status.ts';
 import { StreamsGroup, type StreamsMember } from './streams-group.ts';
 import { listedOwned, reportedTasks } from './tasks.ts';
+
+/** The memory of a task offset that is the only one of its subtopology. */
+const TASK_OFFSET_BYTES = 350;
 
 /**
  * @throws the errors of `checkHeartbeat` and `senderOf`, GROUP_ID_NOT_FOUND, GROUP_MAX_SIZE_REACHED
@@ -122,10 +126,13 @@ function turnOf(
 /** Task offsets are only hints for the assignor. Beyond the client's budget they are ignored, and the heartbeat succeeds. */
 function keepTaskOffsets(state: GroupState, group: StreamsGroup, request: StreamsHeartbeat): void {
   const old = group.taskOffsets.get(request.memberId);
+  const fits = (bytes: number) => state.ledger.admits(bytes - (old?.charge?.bytes ?? 0), 'new');
+  // Indexing them takes long and creates much garbage, so the budget is checked first.
+  if (!fits(countOffsets(request) * TASK_OFFSET_BYTES)) return;
   const offsets = updatedOffsets(old, request);
   if (offsets === undefined || offsets === old) return;
   const bytes = heapBytes(offsets);
-  if (!state.ledger.admits(bytes - (old?.charge?.bytes ?? 0), 'new')) return;
+  if (!fits(bytes)) return;
   old?.charge?.release();
   // The object of a new group is replaced when its first records are replayed.
   const isRetained = state.streamsGroup(group.groupId) === group;

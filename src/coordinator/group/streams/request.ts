@@ -84,6 +84,15 @@ export function checkReportedTasks(request: StreamsHeartbeat, { problem, subtopo
   }
 }
 
+/** @throws INVALID_REQUEST if there are too many. They are kept in memory, and no record limits their size. */
+export function countOffsets({ taskOffsets, taskEndOffsets }: StreamsHeartbeat): number {
+  const [offsets, endOffsets] = [taskOffsets?.length ?? 0, taskEndOffsets?.length ?? 0];
+  if (Math.max(offsets, endOffsets) > MAX_TASKS) {
+    throw invalidRequest(`Task offsets contain more than ${MAX_TASKS} entries.`);
+  }
+  return offsets + endOffsets;
+}
+
 /**
  * The member's offsets after the heartbeat. Null in the request means no change.
  * @throws INVALID_REQUEST
@@ -96,8 +105,6 @@ export function updatedOffsets(old: MemberOffsets | undefined, request: StreamsH
 
 function byTask(reported: StreamsHeartbeat['taskOffsets'], old: TaskOffsets | undefined): TaskOffsets {
   if (reported === null) return old ?? new Map();
-  // They are kept in memory, and no record limits their size.
-  if (reported.length > MAX_TASKS) throw invalidRequest(`Task offsets contain more than ${MAX_TASKS} entries.`);
   const offsets = new Map<string, Map<number, number>>();
   for (const { subtopologyId, partition, offset } of reported) {
     const ofSubtopology = offsets.get(subtopologyId) ?? new Map<number, number>();
