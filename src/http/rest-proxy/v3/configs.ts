@@ -32,7 +32,9 @@ const change = {
   type: 'object',
   properties: { name: { type: 'string' }, value: { type: ['string', 'number', 'boolean', 'null'] }, operation: {} },
 } as const;
-const changes = objectOf({ data: { type: 'array', items: { ...change, required: ['name'] } } });
+/** More than a resource has configs. Brokers accept unknown names too, and the controller applies all in one turn. */
+const MAX_CHANGES = 1000;
+const changes = objectOf({ data: { type: 'array', maxItems: MAX_CHANGES, items: { ...change, required: ['name'] } } });
 
 type Params = ClusterParams & Readonly<Record<string, string>>;
 type Change = { Params: Params; Body: FromSchema<typeof change> };
