@@ -79,7 +79,7 @@ export class SchemaRegistry {
     if (known !== undefined) return known;
     checkMayWrite?.();
     // A dry run, so that a schema that exceeds the sandbox's limits does not delay the changes of others.
-    await this.#decide(state, request);
+    await state.decide((current) => this.#decide(current, request));
     return this.store.change(cluster, (current) => this.#decide(current, { ...request, owner: CHANGES_OWNER }));
   }
 

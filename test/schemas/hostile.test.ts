@@ -58,7 +58,7 @@ test('values keep their order and schemas across batches', async () => {
   expect(messages).toMatchObject(records);
 });
 
-test('the broker terminates a validation that would never end, and goes on', { timeout: 120_000 }, async () => {
+test('the broker terminates a validation that would never end, and goes on', async () => {
   await register('a', jsonSchema({ pattern: '^(?=a)(a?){999999999999}$' }));
   expect((await produce('"a"')).body.detail).toContain('too complex');
   expect((await produce('1')).status).toBe(200);

@@ -1,5 +1,12 @@
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { clientConfig } from '../../src/client/client-config.ts';
+import { Cluster } from '../../src/client/cluster.ts';
 import { startBroker, startCluster } from '../../src/index.ts';
+import { SystemClock } from '../../src/platform/clock.ts';
+import { systemRandom } from '../../src/platform/random.ts';
+import { Scheduler } from '../../src/platform/scheduler.ts';
+import { InlineSandbox, type Sandbox } from '../../src/platform/workers/sandbox.ts';
+import { SchemaRegistry } from '../../src/schemas/registry.ts';
 import { seeds } from '../support/long.ts';
 import { POLL_TIMEOUT_MS } from '../support/timeouts.ts';
 import { type Ask, avro, optional, registryAt, sharedRegistry } from './support.ts';
@@ -146,6 +153,31 @@ describe('the topic', () => {
 });
 
 describe('several brokers', () => {
+  test.for([1, 2, 3, 4, 5])('a concurrent registration during sandbox task %i causes no rejection', async (nth) => {
+    await ask('POST /subjects/a/versions', V1);
+    const clock = new SystemClock();
+    const config = clientConfig(new Map([['bootstrap.servers', broker.bootstrapServers]]), () => '');
+    const cluster = new Cluster(config, { clock, random: systemRandom });
+    onTestFinished(() => cluster.close());
+    const inline = new InlineSandbox();
+    let tasks = 0;
+    const sandbox: Sandbox = {
+      close: () => inline.close(),
+      async run(task, input, options) {
+        if (++tasks === nth) {
+          await ask('POST /subjects/a/versions', avro(['id', optional('other')]));
+          await registry.store.read(cluster);
+        }
+        return inline.run(task, input, options);
+      },
+    };
+    const registry = new SchemaRegistry('_schemas', new Scheduler(clock), sandbox);
+    const { schema } = avro(['id', optional('mine')]);
+    const request = { subject: 'a', owner: 'test', force: false, normalize: false, references: [], schema };
+    const { version } = await registry.register(cluster, { ...request, schemaType: 'AVRO' });
+    expect(version).toBe(tasks < nth ? 2 : 3);
+  });
+
   /** Registers a schema, again after failures, and expects that the next broker knows it at once. */
   async function registerVia(asks: () => Ask[], turn: number, subject: string, body: object) {
     const via = async (offset: number, route: string, sent?: object) => {

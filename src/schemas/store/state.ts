@@ -2,6 +2,7 @@
 
 import { type IntegerKey, integerKey, MAX_KEY_LENGTH, textKey } from '../../collections/safe-keys.ts';
 import { parseUntrustedJson } from '../../collections/untrusted-json.ts';
+import { RegistryError } from '../errors.ts';
 import { isObject, type JsonObject } from '../json-objects.ts';
 import { contextOf, DEFAULT_CONTEXT, qualified, scopeMatcher } from '../subjects.ts';
 import {
@@ -29,6 +30,24 @@ export class RegistryState {
   readonly #byReference = new Index<SchemaVersion>();
   /** Keys that another registry has spelt differently, by our spelling. */
   readonly #spellings = new Index<string>();
+  #appliedRecords = 0;
+
+  /**
+   * Runs a decision that reads this state across an `await`. If a record was applied meanwhile, the decision may have mixed two
+   * states, so its result or rejection is discarded and this resolves with undefined. Failures with an outside cause, such as a
+   * sandbox timeout, are always thrown.
+   */
+  async decide<T>(decision: (state: RegistryState) => T | Promise<T>): Promise<T | undefined> {
+    const before = this.#appliedRecords;
+    try {
+      const result = await decision(this);
+      return this.#appliedRecords === before ? result : undefined;
+    } catch (failure) {
+      const dependsOnState = failure instanceof RegistryError && failure.cause === undefined;
+      if (dependsOnState && this.#appliedRecords !== before) return undefined;
+      throw failure;
+    }
+  }
 
   /** Includes subjects whose versions are all soft-deleted. */
   subjects(): string[] {
@@ -72,6 +91,7 @@ export class RegistryState {
     // Karapace deletes with an empty value.
     const value = valueText === null || valueText === '' ? null : parseObject(valueText);
     if (key === undefined || value === undefined) return;
+    this.#appliedRecords++;
     const ours = this.#apply(key, value, timestampMs);
     if (ours === undefined || ours === keyText) return;
     if (value === null) this.#spellings.delete(ours, keyText);

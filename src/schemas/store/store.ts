@@ -84,7 +84,9 @@ export class SchemaStore {
           return topicId === null ? undefined : this.#catchUp(cluster, topicId);
         });
         const offset = copy?.offset ?? 0;
-        const { records, result } = await decide(copy?.state ?? new RegistryState());
+        const decision = await (copy?.state ?? new RegistryState()).decide(decide);
+        if (decision === undefined) continue;
+        const { records, result } = decision;
         if (records.length === 0) return result;
         if (copy === undefined) await retrying(() => createTopic(cluster, topic));
         else {
