@@ -7,7 +7,7 @@ import { isLong } from './test/support/long.ts';
 import { POLL_TIMEOUT_MS, TEST_TIMEOUT_MS } from './test/support/timeouts.ts';
 
 /** Takes as long as a quarter of the others together. */
-const LONGEST = '/test/raft/simulation/simulation.test.ts';
+const LONGEST = '/test/broker/raft/simulation/simulation.test.ts';
 
 /** Begun last, the longest file would run on one core while the others had nothing left to do. */
 class LongestFirst extends BaseSequencer {

@@ -18,7 +18,7 @@ import { refreshIndexes } from './indexes.mjs';
 const entries = {
   index: 'src/index.ts',
   'protocol/index': 'protocol/index.ts',
-  'queue/index': 'src/queue/index.ts',
+  'queue/index': 'src/client/queue/index.ts',
 };
 
 /** Needed by every start, and a file more to find takes 2 ms of it. */
@@ -44,8 +44,8 @@ const startApart = {
 const intoBroker = {
   name: 'into-broker',
   setup(build) {
-    const broker = join(root, 'src', 'broker', 'broker.ts');
-    const runsWithoutBroker = /^(protocol|src.(client|config|platform|queue))\b/;
+    const broker = join(root, 'src', 'broker', 'node', 'broker.ts');
+    const runsWithoutBroker = /^(protocol|src.(admin|broker.config|client|common))\b/;
     build.onResolve({ filter: /^\.\.?\// }, ({ kind, path, importer, resolveDir }) => {
       const target = join(resolveDir, path);
       if (kind !== 'dynamic-import' || target === broker || runsWithoutBroker.test(relative(root, importer))) return;

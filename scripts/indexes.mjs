@@ -10,7 +10,7 @@ const root = fileURLToPath(new URL('..', import.meta.url));
 
 /** The folders, and the files that belong to each list. */
 const folders = {
-  'src/handlers': /^\d.*\.ts$/,
+  'src/broker/handlers': /^\d.*\.ts$/,
   'protocol/schema': /^\d.*\.ts$/,
   'protocol/schema/records': /^(?!index\.).*\.ts$/,
 };

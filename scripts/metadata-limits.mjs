@@ -10,7 +10,7 @@ const directory = join(root, '.cache', 'limits');
 const outfile = join(directory, 'metadata-limits.mjs');
 mkdirSync(directory, { recursive: true });
 await build({
-  entryPoints: [join(root, 'test/metadata/limits.ts')],
+  entryPoints: [join(root, 'test/broker/metadata/limits.ts')],
   outfile,
   bundle: true,
   platform: 'node',

@@ -56,7 +56,7 @@ function buildPackage() {
 }
 
 function buildChart() {
-  const chart = join(root, 'docs', 'deploy', 'chart');
+  const chart = join(root, 'deploy', 'chart');
   const args = ['package', chart, '--version', version, '--app-version', version, '--destination', join(out, 'chart')];
   execFileSync(toolOf('chart', ['helm']), args);
   // Helm gives it the name of the npm package.
@@ -86,7 +86,7 @@ async function buildImage() {
   const builder = toolOf('image', ['buildah', 'docker']);
   const name = `samsa-image-${ownTarget()}.tar`;
   writeSbom(name, await buildRoot());
-  const file = ['--file', join(root, 'docs', 'deploy', 'Dockerfile')];
+  const file = ['--file', join(root, 'deploy', 'Dockerfile')];
   const build = ['build', ...file, '--build-context', `root=${imageRoot}`, '--tag', options.tag];
   const label = ['--label', `org.opencontainers.image.version=${version}`];
   const run = (...args) => execFileSync(builder, args, { stdio: ['ignore', 'ignore', 'inherit'] });

@@ -1,6 +1,6 @@
 /**
  * `npm test`: installs, builds, runs vitest, and closes with `N passed, N failed` whatever happened, a run that died
- * included. Arguments go to vitest: `npm test -- test/log`.
+ * included. Arguments go to vitest: `npm test -- test/broker/log`.
  *
  * `npm run test:long` runs the cases that `npm test` leaves out (`test/support/long.ts`).
  */

@@ -1,8 +1,8 @@
 /** The entry of sandbox threads: the modules that export tasks, by the prefix of their tasks' names. */
-import { serveTasks } from './platform/workers/sandbox-host.ts';
+import { serveTasks } from './common/platform/workers/sandbox-host.ts';
 
 serveTasks({
-  schemas: () => import('./schemas/tasks.ts'),
-  patterns: () => import('./config/pattern-tasks.ts'),
-  search: () => import('./http/search/search-task.ts'),
+  schemas: () => import('./services/schema-registry/tasks.ts'),
+  patterns: () => import('./broker/config/pattern-tasks.ts'),
+  search: () => import('./services/http/search/search-task.ts'),
 });

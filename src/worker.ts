@@ -1,7 +1,8 @@
 /** The entry of worker threads. The build bundles it into one file. */
-import { messageText } from './http/message-texts.ts';
-import { recordText } from './http/rest-proxy/v2/formats.ts';
-import { jobErrors, jobs } from './log/jobs.ts';
-import { serveJobs } from './platform/workers/worker-host.ts';
+
+import { jobErrors, jobs } from './broker/log/jobs.ts';
+import { serveJobs } from './common/platform/workers/worker-host.ts';
+import { messageText } from './services/http/message-texts.ts';
+import { recordText } from './services/http/rest-proxy/v2/formats.ts';
 
 serveJobs([...jobs, messageText.job, recordText.job], jobErrors);

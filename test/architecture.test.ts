@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 
 const root = join(import.meta.dirname, '..');
 const text = readFileSync(join(root, 'docs', 'architecture.md'), 'utf8');
-const paths = ['src', 'protocol', 'console', 'test', 'docs'].flatMap((folder) => [
+const paths = ['src', 'protocol', 'console', 'test', 'docs', 'deploy'].flatMap((folder) => [
   `/${folder}`,
   ...readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' }).map((path) => `/${join(folder, path)}`),
 ]);

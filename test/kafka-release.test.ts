@@ -3,8 +3,8 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import packageJson from '../package.json' with { type: 'json' };
-import { METADATA_VERSION, supportedFeatures } from '../src/metadata/features.ts';
-import { metadataVersionLevel, NEW_CLUSTER_VERSION } from '../src/metadata/releases.ts';
+import { METADATA_VERSION, supportedFeatures } from '../src/broker/metadata/features.ts';
+import { metadataVersionLevel, NEW_CLUSTER_VERSION } from '../src/broker/metadata/releases.ts';
 
 const root = join(import.meta.dirname, '..');
 const release = packageJson.kafkaRelease;

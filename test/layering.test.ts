@@ -10,23 +10,23 @@ import { describe, expect, test } from 'vitest';
 
 const root = join(import.meta.dirname, '..');
 
-const ground = ['protocol', 'platform', 'collections'];
+const ground = ['protocol', 'platform', 'collections', 'async', 'common/config'];
 const storage = [...ground, 'config', 'log'];
 const decisions = [...storage, 'metadata', 'security'];
 const broker = [
   ...decisions,
-  'balancer',
   'tier',
-  ...['raft', 'replication', 'coordinator', 'share', 'handlers', 'net', 'client', 'broker'],
+  ...['raft', 'replication', 'coordinator', 'share', 'handlers', 'net', 'network', 'client', 'admin', 'node'],
 ];
 
 /** What each room may import of ours, beside itself. */
 const allowed: Readonly<Record<string, readonly string[]>> = {
   protocol: [],
   'protocol/wire': [],
-  platform: [],
-  balancer: [],
-  collections: ['platform'],
+  platform: ['async'],
+  async: ['platform'],
+  'common/config': [],
+  collections: ['platform', 'async'],
   config: [...ground, 'log'],
   log: ground,
   raft: [...ground, 'log'],
@@ -37,17 +37,18 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   security: [...ground, 'config', 'metadata'],
   share: [...storage, 'metadata', 'replication', 'coordinator'],
   handlers: [...decisions, 'raft', 'replication', 'coordinator', 'share'],
-  net: ['protocol/wire', 'platform', 'collections'],
-  client: [...ground, 'config', 'net', 'balancer'],
-  broker,
-  schemas: [...ground, 'config', 'client'],
-  http: [...broker, 'schemas'],
+  net: ['protocol/wire', 'platform', 'collections', 'async'],
+  network: ['protocol/wire', 'platform', 'collections', 'async', 'net'],
+  client: [...ground, 'config', 'net'],
+  admin: [...ground, 'config', 'net', 'client'],
+  node: broker,
+  'schema-registry': [...ground, 'config', 'client'],
+  http: [...broker, 'schema-registry'],
   worker: [...storage, 'http'],
-  'sandbox-worker': [...storage, 'schemas', 'http'],
-  queue: [...ground, 'net', 'client'],
-  cli: [...broker, 'schemas', 'http', 'embedded', 'index'],
-  embedded: [...broker, 'http', 'queue'],
-  index: [...broker, 'http', 'embedded', 'queue'],
+  'sandbox-worker': [...storage, 'schema-registry', 'http'],
+  cli: [...broker, 'schema-registry', 'http', 'embedded', 'index'],
+  embedded: [...broker, 'http'],
+  index: [...broker, 'http', 'embedded'],
 };
 
 /**
@@ -71,7 +72,7 @@ const guarded: Readonly<Record<string, readonly string[]>> = {
   timers: ['platform'],
   'timers/promises': ['platform'],
   perf_hooks: ['platform'],
-  'src/platform/real-time.ts': ['platform'],
+  'src/common/platform/real-time.ts': ['platform'],
 };
 
 /** Globals that make a run depend on more than its seed, and the folders that may use them. */
@@ -107,7 +108,7 @@ describe('layering', () => {
   );
 
   test('reads the imports of every file', () => {
-    expect(graph.get('src/platform/files/file-system.ts')).toBeDefined();
+    expect(graph.get('src/common/platform/files/file-system.ts')).toBeDefined();
     expect(graph.get('protocol/codec.ts')).toContain('protocol/wire/reader.ts');
     for (const imports of graph.values()) {
       const missing = imports.filter((path) => path.endsWith('.ts') && !graph.has(path));
@@ -130,45 +131,45 @@ describe('layering', () => {
 
   test('an import against the grain is found, of a type, a re-export and a lazy import too', () => {
     const planted = {
-      'src/log/log.ts': "import type { Handler } from '../handlers/handler.ts';",
-      'src/handlers/handler.ts': "export * from '../broker/broker.ts';",
-      'src/broker/broker.ts': '',
-      'protocol/codec.ts': "export const lazy = () => import('../src/platform/clock.ts');",
-      'src/platform/clock.ts': '',
-      'src/net/server.ts': "import { codec } from '../../protocol/codec.ts';",
+      'src/broker/log/log.ts': "import type { Handler } from '../handlers/handler.ts';",
+      'src/broker/handlers/handler.ts': "export * from '../node/broker.ts';",
+      'src/broker/node/broker.ts': '',
+      'protocol/codec.ts': "export const lazy = () => import('../src/common/platform/clock.ts');",
+      'src/common/platform/clock.ts': '',
+      'src/broker/network/server.ts': "import { codec } from '../../../protocol/codec.ts';",
       'src/attic/box.ts': '',
     };
     expect(againstTheGrain(graphOf(planted))).toEqual([
-      'src/log/log.ts imports src/handlers/handler.ts',
-      'src/handlers/handler.ts imports src/broker/broker.ts',
-      'protocol/codec.ts imports src/platform/clock.ts',
-      'src/net/server.ts imports protocol/codec.ts',
+      'src/broker/log/log.ts imports src/broker/handlers/handler.ts',
+      'src/broker/handlers/handler.ts imports src/broker/node/broker.ts',
+      'protocol/codec.ts imports src/common/platform/clock.ts',
+      'src/broker/network/server.ts imports protocol/codec.ts',
       'src/attic/box.ts is in no room of the plan',
     ]);
   });
 
   test('a cycle is found, whatever its length', () => {
     const planted = {
-      'src/log/a.ts': "import './b.ts';",
-      'src/log/b.ts': "import { type C } from './c.ts';",
-      'src/log/c.ts': "export { a } from './a.ts';",
-      'src/log/d.ts': "import './a.ts'; import './d.ts';",
+      'src/broker/log/a.ts': "import './b.ts';",
+      'src/broker/log/b.ts': "import { type C } from './c.ts';",
+      'src/broker/log/c.ts': "export { a } from './a.ts';",
+      'src/broker/log/d.ts': "import './a.ts'; import './d.ts';",
     };
     expect(cycles(graphOf(planted))).toEqual([
-      'src/log/a.ts → src/log/b.ts → src/log/c.ts → src/log/a.ts',
-      'src/log/d.ts → src/log/d.ts',
+      'src/broker/log/a.ts → src/broker/log/b.ts → src/broker/log/c.ts → src/broker/log/a.ts',
+      'src/broker/log/d.ts → src/broker/log/d.ts',
     ]);
   });
 
   test('a file or a socket opened behind the ports is found', () => {
     const planted = {
-      'src/log/log.ts': "import { openSync } from 'node:fs';",
-      'src/net/server.ts': "import 'node:net';",
-      'src/platform/network/node-network.ts': "import 'node:net';",
+      'src/broker/log/log.ts': "import { openSync } from 'node:fs';",
+      'src/broker/network/server.ts': "import 'node:net';",
+      'src/common/platform/network/node-network.ts': "import 'node:net';",
     };
     expect(unguarded(graphOf(planted))).toEqual([
-      'src/log/log.ts imports node:fs',
-      'src/net/server.ts imports node:net',
+      'src/broker/log/log.ts imports node:fs',
+      'src/broker/network/server.ts imports node:net',
     ]);
   });
 
@@ -181,18 +182,18 @@ describe('layering', () => {
       clock.setTimeout(performance.now());
       const setTimeoutMs = { fetch: (fetch: string) => fetch };
     `;
-    expect(unguardedGlobals('src/log/log.ts', planted)).toEqual([
-      'src/log/log.ts uses randomBytes',
-      'src/log/log.ts uses setImmediate',
-      'src/log/log.ts uses setTimeout',
-      'src/log/log.ts uses Date.now',
-      'src/log/log.ts uses new Date()',
-      'src/log/log.ts uses setInterval',
-      'src/log/log.ts uses process.nextTick',
-      'src/log/log.ts uses Math.random',
-      'src/log/log.ts uses performance',
+    expect(unguardedGlobals('src/broker/log/log.ts', planted)).toEqual([
+      'src/broker/log/log.ts uses randomBytes',
+      'src/broker/log/log.ts uses setImmediate',
+      'src/broker/log/log.ts uses setTimeout',
+      'src/broker/log/log.ts uses Date.now',
+      'src/broker/log/log.ts uses new Date()',
+      'src/broker/log/log.ts uses setInterval',
+      'src/broker/log/log.ts uses process.nextTick',
+      'src/broker/log/log.ts uses Math.random',
+      'src/broker/log/log.ts uses performance',
     ]);
-    expect(unguardedGlobals('src/platform/clock.ts', planted)).toEqual([]);
+    expect(unguardedGlobals('src/common/platform/clock.ts', planted)).toEqual([]);
   });
 });
 
@@ -234,8 +235,9 @@ function isOurs(path: string): boolean {
 }
 
 function room(path: string): string {
+  if (path.startsWith('src/common/config/')) return 'common/config';
   if (path.startsWith('protocol/')) return path.startsWith('protocol/wire/') ? 'protocol/wire' : 'protocol';
-  return /^src\/([^/.]+)/.exec(path)?.[1] ?? '';
+  return /^src\/(?:broker\/|common\/|services\/)?([^/.]+)/.exec(path)?.[1] ?? '';
 }
 
 function mayImport(from: string, to: string): boolean {

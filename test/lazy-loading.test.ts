@@ -36,20 +36,22 @@ function loadedWith(entry: string): Loaded {
   return { files, packages };
 }
 
-describe.each(['src/cli/main.ts', 'src/cli/start.ts', 'src/broker/broker.ts', 'src/index.ts'])('%s', (entry) => {
+describe.each(['src/cli/main.ts', 'src/cli/start.ts', 'src/broker/node/broker.ts', 'src/index.ts'])('%s', (entry) => {
   const { files, packages } = loadedWith(entry);
 
   test('brings neither HTTP nor its libraries along', () => {
-    expect([...files].filter((path) => /^src\/(http|schemas)\//.test(path))).toEqual([]);
+    expect([...files].filter((path) => path.startsWith('src/services/'))).toEqual([]);
     expect([...packages].filter((name) => LATER.test(name))).toEqual([]);
   });
 });
 
 test('the search finds the modules that HTTP loads', () => {
-  const { files, packages } = loadedWith('src/http/server/http-server.ts');
-  expect([...files].filter((path) => path.startsWith('src/http/')).length).toBeGreaterThan(15);
+  const { files, packages } = loadedWith('src/services/http/server/http-server.ts');
+  expect([...files].filter((path) => path.startsWith('src/services/http/')).length).toBeGreaterThan(15);
   // Loaded with its first request.
-  expect([...files].filter((path) => path.startsWith('src/http/rest-proxy/'))).toEqual([]);
-  expect([...files].filter((path) => /schemas\/|schema-registry\//.test(path))).toEqual(['src/schemas/wire.ts']);
+  expect([...files].filter((path) => path.startsWith('src/services/http/rest-proxy/'))).toEqual([]);
+  expect([...files].filter((path) => path.includes('schema-registry/'))).toEqual([
+    'src/services/schema-registry/wire.ts',
+  ]);
   expect([...packages].filter((name) => LATER.test(name))).toEqual(expect.arrayContaining(['fastify', 'ajv']));
 });

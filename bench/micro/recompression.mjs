@@ -1,7 +1,7 @@
 /**
  * `node bench/micro/recompression.mjs`: a batch made anew in another codec, on the event loop and by a worker thread: how
  * long the event loop is held by each, and after what time the batch is there. The size from which a worker is asked
- * (`log/appends/preparation.ts`) comes from here.
+ * (`broker/log/appends/preparation.ts`) comes from here.
  */
 import { internals, median } from './internals.mjs';
 

@@ -19,10 +19,10 @@ const folder = mkdtempSync(join(tmpdir(), 'samsa-indexes-'));
 // Below the root, where koffi is found.
 const bundle = join(root, 'dist', 'sealed-indexes.mjs');
 const source = [
-  'log/segments/segment',
-  'log/segments/index-cache',
-  'log/segments/open-files',
-  'platform/files/node-file-system',
+  'broker/log/segments/segment',
+  'broker/log/segments/index-cache',
+  'broker/log/segments/open-files',
+  'common/platform/files/node-file-system',
 ];
 await build({
   stdin: {

@@ -113,7 +113,7 @@ async function withShell(out) {
   run('buildah', ['copy', container, base, '/']);
   run('buildah', ['commit', '--rm', '--format', 'docker', container, 'docker.io/library/debian:trixie-slim']);
   const files = join(out, 'image-root');
-  const dockerfile = ['--file', join(root, 'docs', 'deploy', 'Dockerfile'), '--build-context', `root=${files}`];
+  const dockerfile = ['--file', join(root, 'deploy', 'Dockerfile'), '--build-context', `root=${files}`];
   run('buildah', ['build', ...dockerfile, '--format=docker', '--target=with-shell', '--tag=with-shell', files]);
   assert.equal(await podman('run', '--rm', '--network=none', 'with-shell', 'bash', '-c', 'echo $$ $UID'), '1 1000');
 

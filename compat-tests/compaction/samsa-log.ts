@@ -4,19 +4,19 @@ import { type BatchView, batches, type NewRecord, records } from '../../protocol
 import { buildBatch, buildLegacy } from '../../protocol/records/builder.ts';
 import type { CompressionType } from '../../protocol/records/compression.ts';
 import { buildEndTxnMarker } from '../../protocol/records/control.ts';
-import { cleanLog } from '../../src/log/compaction/cleaner.ts';
-import { dirtyRange } from '../../src/log/compaction/dirty-range.ts';
-import { NO_TOPIC_ID } from '../../src/log/directories/file-names.ts';
-import { jobErrors } from '../../src/log/jobs.ts';
-import { Log } from '../../src/log/log.ts';
-import { defaultLogConfig, type LogConfig } from '../../src/log/log-config.ts';
-import { SimulatedClock } from '../../src/platform/clock.ts';
-import { NodeFileSystem } from '../../src/platform/files/node-file-system.ts';
-import { packageFile } from '../../src/platform/files/package-file.ts';
-import { silentLogger } from '../../src/platform/logging/logger.ts';
-import { type Random, seededRandom } from '../../src/platform/random.ts';
-import { InlineExecutor } from '../../src/platform/workers/executor.ts';
-import { WorkerExecutor } from '../../src/platform/workers/worker-executor.ts';
+import { cleanLog } from '../../src/broker/log/compaction/cleaner.ts';
+import { dirtyRange } from '../../src/broker/log/compaction/dirty-range.ts';
+import { NO_TOPIC_ID } from '../../src/broker/log/directories/file-names.ts';
+import { jobErrors } from '../../src/broker/log/jobs.ts';
+import { Log } from '../../src/broker/log/log.ts';
+import { defaultLogConfig, type LogConfig } from '../../src/broker/log/log-config.ts';
+import { SimulatedClock } from '../../src/common/platform/clock.ts';
+import { NodeFileSystem } from '../../src/common/platform/files/node-file-system.ts';
+import { packageFile } from '../../src/common/platform/files/package-file.ts';
+import { silentLogger } from '../../src/common/platform/logging/logger.ts';
+import { type Random, seededRandom } from '../../src/common/platform/random.ts';
+import { InlineExecutor } from '../../src/common/platform/workers/executor.ts';
+import { WorkerExecutor } from '../../src/common/platform/workers/worker-executor.ts';
 
 export interface Run {
   readonly directory: string;

@@ -6,7 +6,7 @@
  *
  * RUNS=300 (kills in all), SEED=1 (of the first directory; ten kills each). A seed decides when and how the broker is
  * killed and what is written; how far it got by then is the machine's. Then the same for losses of power on the simulated
- * disk, at every step of HISTORIES=8 (test/log/power-loss.test.ts), which replay to the step.
+ * disk, at every step of HISTORIES=8 (test/broker/log/power-loss.test.ts), which replay to the step.
  */
 import { spawnSync } from 'node:child_process';
 import { cpSync, mkdtempSync, rmSync } from 'node:fs';
@@ -76,7 +76,7 @@ process.exitCode = failed === 0 && notVacuous && losesNoPower() ? 0 : 1;
 
 function losesNoPower() {
   if (histories === 0) return true;
-  const args = ['run', 'test/log/power-loss.test.ts'];
+  const args = ['run', 'test/broker/log/power-loss.test.ts'];
   const env = { ...process.env, POWER_LOSS_HISTORIES: `${histories}`, SEED: `${firstSeed}` };
   const vitest = spawnSync(process.execPath, [join(root, 'node_modules', 'vitest', 'vitest.mjs'), ...args], {
     cwd: root,

@@ -10,8 +10,8 @@ import { Producer } from '../../src/client/producer.ts';
 import { describeQueue } from '../../src/client/share/queue-state.ts';
 import { createTopics } from '../../src/client/topics.ts';
 import { Transactions } from '../../src/client/transactions/transactions.ts';
-import { SystemClock } from '../../src/platform/clock.ts';
-import { systemRandom } from '../../src/platform/random.ts';
+import { SystemClock } from '../../src/common/platform/clock.ts';
+import { systemRandom } from '../../src/common/platform/random.ts';
 
 export function adminOf(address: string) {
   const config = clientConfig(new Map([['bootstrap.servers', address]]), () => '');

@@ -38,7 +38,7 @@ for (const name of names) {
   await podman('rm', '--all', '--force', '--time', '0');
 }
 
-/** The recipe, and the cluster of `docs/deploy/`. */
+/** The recipe, and the cluster of `deploy/`. */
 async function compose() {
   const file = ['docker-compose', '--file', join(directory, 'compose', 'compose.yaml')];
   await withHealthChecks(output([...file, 'run', '--rm', '--no-TTY', 'topics']));
@@ -52,7 +52,7 @@ async function compose() {
   const images = join(directory, 'images.yaml');
   const services = Object.fromEntries([1, 2, 3].map((id) => [`kafka-${id}`, { image: 'samsa' }]));
   writeFileSync(images, JSON.stringify({ services }));
-  const cluster = ['docker-compose', '--file', join(root, 'docs', 'deploy', 'cluster.compose.yaml'), '--file', images];
+  const cluster = ['docker-compose', '--file', join(root, 'deploy', 'cluster.compose.yaml'), '--file', images];
   await withHealthChecks(output([...cluster, 'up', '--no-build', '--wait']));
   await kafkajs('produce', 'localhost:9092', ['replicated.none']);
   await kafkajs('consume', 'localhost:9094', ['replicated.none']);

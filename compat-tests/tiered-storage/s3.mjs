@@ -167,7 +167,7 @@ async function scenarios({ s3, broker, java, pinger, raw }) {
 
   if (options.short) return;
   await step('the store keeps its contract with this server', () => {
-    const test = [join(root, 'scripts', 'test.mjs'), 'test/tier/stores.test.ts', '-t', 'S3'];
+    const test = [join(root, 'scripts', 'test.mjs'), 'test/broker/tier/stores.test.ts', '-t', 'S3'];
     return promisify(execFile)(process.execPath, test, {
       cwd: root,
       env: { ...process.env, S3_ENDPOINT: s3.endpoint },

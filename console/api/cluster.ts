@@ -1,7 +1,7 @@
-import type { broker, history } from '../../src/http/open-api/broker.ts';
-import type { cluster, clusterHistory } from '../../src/http/open-api/cluster.ts';
-import type { FromSchema } from '../../src/http/open-api/from-schema.ts';
-import type { elected, election } from '../../src/http/open-api/operations.ts';
+import type { broker, history } from '../../src/services/http/open-api/broker.ts';
+import type { cluster, clusterHistory } from '../../src/services/http/open-api/cluster.ts';
+import type { FromSchema } from '../../src/services/http/open-api/from-schema.ts';
+import type { elected, election } from '../../src/services/http/open-api/operations.ts';
 import { get, post } from './request.ts';
 
 export type Cluster = FromSchema<typeof cluster>;

@@ -1,6 +1,6 @@
-import type { consumeQuery, page } from '../../src/http/open-api/consume.ts';
-import type { FromSchema } from '../../src/http/open-api/from-schema.ts';
-import type { record, schemaChoice, writtenOffsets } from '../../src/http/open-api/schemas.ts';
+import type { consumeQuery, page } from '../../src/services/http/open-api/consume.ts';
+import type { FromSchema } from '../../src/services/http/open-api/from-schema.ts';
+import type { record, schemaChoice, writtenOffsets } from '../../src/services/http/open-api/schemas.ts';
 import { get, post, Refusal } from './request.ts';
 import { describeTopic } from './topics.ts';
 

@@ -1,5 +1,5 @@
-import type { FromSchema } from '../../src/http/open-api/from-schema.ts';
-import type * as schemas from '../../src/http/open-api/operations.ts';
+import type { FromSchema } from '../../src/services/http/open-api/from-schema.ts';
+import type * as schemas from '../../src/services/http/open-api/operations.ts';
 import { get, remove } from './request.ts';
 
 /** The JSON of a schema of the operations. */

@@ -1,5 +1,5 @@
-import type { FromSchema } from '../../src/http/open-api/from-schema.ts';
-import type { queueDetails, sentBack } from '../../src/http/open-api/queues.ts';
+import type { FromSchema } from '../../src/services/http/open-api/from-schema.ts';
+import type { queueDetails, sentBack } from '../../src/services/http/open-api/queues.ts';
 import { type Message, type Position, readMessages } from './messages.ts';
 import { get, post } from './request.ts';
 

@@ -1,5 +1,5 @@
 /** One line of a long text, around what was searched for. */
-import { parseTerms } from '../../src/http/search/terms.ts';
+import { parseTerms } from '../../src/services/http/search/terms.ts';
 
 const LENGTH = 300;
 const BEFORE = 10;

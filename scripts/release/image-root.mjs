@@ -1,5 +1,5 @@
 /**
- * Makes the files of the image, in two folders that `docs/deploy/Dockerfile` copies. `samsa/` has the single file, and what users of other
+ * Makes the files of the image, in two folders that `deploy/Dockerfile` copies. `samsa/` has the single file, and what users of other
  * images look for. `system/` has the few parts of Debian that it needs, taken from this machine.
  */
 import { execFileSync } from 'node:child_process';
@@ -31,7 +31,7 @@ const KAFKA_TOOLS = [
   ...['kafka-topics', 'kafka-broker-api-versions', 'kafka-console-producer', 'kafka-console-consumer'],
   ...['kafka-consumer-groups', 'kafka-configs', 'kafka-acls', 'kafka-storage', 'kafka-server-start', 'cub'],
 ];
-/** The names of each script of `docs/deploy/image/`. */
+/** The names of each script of `deploy/image/`. */
 const LINKS = {
   'entrypoint.mjs': [
     ...['/usr/local/bin/samsa-entrypoint', '/etc/kafka/docker/run', '/etc/confluent/docker/run'],
@@ -70,7 +70,7 @@ export function buildImageRoot(singleFile, program, directory) {
 function addSamsa(to, singleFile, { name, files }) {
   to.copy(singleFile, '/usr/local/bin/samsa');
   for (const [path, content] of files) to.write(`${CACHE}/${name}/${path}`, content);
-  const scripts = join(root, 'docs', 'deploy', 'image');
+  const scripts = join(root, 'deploy', 'image');
   for (const script of readdirSync(scripts).filter((each) => each.endsWith('.mjs'))) {
     const path = `${CACHE}/${name}/image/${script}`;
     to.copy(join(scripts, script), path);

@@ -1,4 +1,4 @@
-import type { BrokerConfig } from '../config/broker-config.ts';
+import type { BrokerConfig } from '../broker/config/broker-config.ts';
 
 /** What a start says of the console if there is none. New users would not learn that there is one. */
 export function consoleHint({ roles, httpListeners, httpConsole }: BrokerConfig): string | undefined {

@@ -1,18 +1,18 @@
 /** `samsa start --test`: runs a broker in memory that tests in any language control over HTTP. */
 import { resolve } from 'node:path';
-import { Broker } from '../broker/broker.ts';
-import type { BrokerConfig } from '../config/broker-config.ts';
+import type { BrokerConfig } from '../broker/config/broker-config.ts';
+import { Broker } from '../broker/node/broker.ts';
+import { AdjustableClock } from '../common/platform/adjustable-clock.ts';
+import { MemoryFileSystem } from '../common/platform/files/memory-file-system.ts';
+import type { Logger } from '../common/platform/logging/logger.ts';
+import { openTelemetry } from '../common/platform/open-telemetry.ts';
+import { DefaultSandbox } from '../common/platform/workers/default-sandbox.ts';
+import { InlineExecutor } from '../common/platform/workers/executor.ts';
 import { EarlierTopics } from '../embedded/earlier-topics.ts';
 import type { Fault } from '../embedded/fault.ts';
 import { Faults } from '../embedded/faults.ts';
-import { HttpServer } from '../http/server/http-server.ts';
-import type { TestControls } from '../http/test-controls.ts';
-import { AdjustableClock } from '../platform/adjustable-clock.ts';
-import { MemoryFileSystem } from '../platform/files/memory-file-system.ts';
-import type { Logger } from '../platform/logging/logger.ts';
-import { openTelemetry } from '../platform/open-telemetry.ts';
-import { DefaultSandbox } from '../platform/workers/default-sandbox.ts';
-import { InlineExecutor } from '../platform/workers/executor.ts';
+import { HttpServer } from '../services/http/server/http-server.ts';
+import type { TestControls } from '../services/http/test-controls.ts';
 
 /** The same defaults as in `startBroker`. */
 export const testDefaults: readonly string[] = [

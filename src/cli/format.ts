@@ -3,31 +3,35 @@
  * `kafka-storage`.
  */
 import { sameClusterId } from '../../protocol/cluster-id.ts';
-import { clusterIdOf, otherControllers } from '../broker/first-start.ts';
-import { ConfigError } from '../config/config-error.ts';
 import {
   type ConfigSources,
   loadBrokerConfig,
   loadStorageConfig,
   type StorageConfig,
-} from '../config/load-broker-config.ts';
-import { DirectoryInUseError, LOCK_FILE, lockDirectories } from '../log/directories/directory-lock.ts';
-import { refuseForeignContent } from '../metadata/directories/foreign-content.ts';
-import { formatDirectories, type InitialQuorum } from '../metadata/directories/format.ts';
-import { DirectoryError, type MetaProperties, readMetaProperties } from '../metadata/directories/meta-properties.ts';
-import { voterAt } from '../metadata/directories/write-metadata.ts';
+} from '../broker/config/load-broker-config.ts';
+import { DirectoryInUseError, LOCK_FILE, lockDirectories } from '../broker/log/directories/directory-lock.ts';
+import { refuseForeignContent } from '../broker/metadata/directories/foreign-content.ts';
+import { formatDirectories, type InitialQuorum } from '../broker/metadata/directories/format.ts';
+import {
+  DirectoryError,
+  type MetaProperties,
+  readMetaProperties,
+} from '../broker/metadata/directories/meta-properties.ts';
+import { voterAt } from '../broker/metadata/directories/write-metadata.ts';
 import {
   FeatureLevelError,
   metadataVersionLevel,
   NEW_CLUSTER_VERSION,
   supportedReleases,
-} from '../metadata/releases.ts';
-import { SystemClock } from '../platform/clock.ts';
-import { diskAdvice } from '../platform/files/disk-advice.ts';
-import { NodeFileSystem } from '../platform/files/node-file-system.ts';
-import { silentLogger } from '../platform/logging/logger.ts';
-import { nodeNetwork } from '../platform/network/node-network.ts';
-import { systemRandom } from '../platform/random.ts';
+} from '../broker/metadata/releases.ts';
+import { clusterIdOf, otherControllers } from '../broker/node/first-start.ts';
+import { ConfigError } from '../common/config/config-error.ts';
+import { SystemClock } from '../common/platform/clock.ts';
+import { diskAdvice } from '../common/platform/files/disk-advice.ts';
+import { NodeFileSystem } from '../common/platform/files/node-file-system.ts';
+import { silentLogger } from '../common/platform/logging/logger.ts';
+import { nodeNetwork } from '../common/platform/network/node-network.ts';
+import { systemRandom } from '../common/platform/random.ts';
 import { ExitCode } from './exit-code.ts';
 import {
   type Bootstrap,

@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 /** The `samsa` command. The code of each subcommand is loaded when it runs. */
 import packageJson from '../../package.json' with { type: 'json' };
-import { leaveClosedTerminals } from '../platform/closed-terminal.ts';
+import { leaveClosedTerminals } from '../common/platform/closed-terminal.ts';
 import { addDumpLogCommand } from './dump-log/command.ts';
 import { ExitCode } from './exit-code.ts';
 import type { FormatArguments } from './format.ts';
@@ -146,7 +146,7 @@ program
   .option('--frame', 'hex is a whole request or response, with its header')
   .action(async ({ frame = false }: { frame?: boolean }) => {
     const { wire } = await import('./wire.ts');
-    const { watchOutputReader } = await import('../platform/output-reader.ts');
+    const { watchOutputReader } = await import('../common/platform/output-reader.ts');
     const unread = new AbortController();
     watchOutputReader(process.stdout.fd, () => unread.abort());
     await wire(process.stdin, process.stdout, { frame, signal: unread.signal });
@@ -156,7 +156,7 @@ addDumpLogCommand(program);
 
 // A broker's start must not wait for code that only other commands need.
 if (process.argv[2] !== 'start') {
-  const { addClientCommands, processEnvironment } = await import('./client/commands.ts');
+  const { addClientCommands, processEnvironment } = await import('./commands/commands.ts');
   const done = (exitCode: number): void => {
     process.exitCode = exitCode;
   };
@@ -173,7 +173,7 @@ if (process.argv[2] !== 'start') {
   }
 }
 
-/** For the health check of the image (`docs/deploy/image/entrypoint.mjs`). */
+/** For the health check of the image (`deploy/image/entrypoint.mjs`). */
 function announceReady(): void {
   process.getBuiltinModule('node:diagnostics_channel').channel('samsa:ready').publish({});
 }

@@ -1,8 +1,8 @@
 /** Parses the argument of --add-scram, as in `kafka-storage format`: 'SCRAM-SHA-256=[name=alice,password=secret]'. */
 import { randomBytes } from 'node:crypto';
 import { saltPassword, scramMechanism } from '../../protocol/sasl/scram.ts';
-import { ConfigError } from '../config/config-error.ts';
-import type { ScramUpsertion } from '../metadata/controller-requests.ts';
+import type { ScramUpsertion } from '../broker/metadata/controller-requests.ts';
+import { ConfigError } from '../common/config/config-error.ts';
 
 const SALT_BYTES = 16;
 

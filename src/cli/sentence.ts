@@ -1,5 +1,5 @@
-import { diskAdvice } from '../platform/files/disk-advice.ts';
-import { isOfFileSystem } from '../platform/files/file-system.ts';
+import { diskAdvice } from '../common/platform/files/disk-advice.ts';
+import { isOfFileSystem } from '../common/platform/files/file-system.ts';
 
 /** A failure as text for the user. */
 export interface Sentence {

@@ -1,17 +1,17 @@
 /** `samsa start`: loads the configuration and runs a broker until it is told to stop. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Broker } from '../broker/broker.ts';
-import type { BrokerConfig } from '../config/broker-config.ts';
-import { ConfigError } from '../config/config-error.ts';
-import { loadBrokerConfig } from '../config/load-broker-config.ts';
-import { rootLogLevel } from '../config/log-level.ts';
-import type { HttpServer } from '../http/server/http-server.ts';
-import { hostAndPort, urlOf } from '../net/address.ts';
-import type { Logger } from '../platform/logging/logger.ts';
-import { LoggerLevels } from '../platform/logging/logger-levels.ts';
-import { createPinoLogger } from '../platform/logging/pino-logger.ts';
-import { openTelemetry } from '../platform/open-telemetry.ts';
+import type { BrokerConfig } from '../broker/config/broker-config.ts';
+import { loadBrokerConfig } from '../broker/config/load-broker-config.ts';
+import { rootLogLevel } from '../broker/config/log-level.ts';
+import type { Broker } from '../broker/node/broker.ts';
+import { ConfigError } from '../common/config/config-error.ts';
+import { hostAndPort, urlOf } from '../common/net/address.ts';
+import type { Logger } from '../common/platform/logging/logger.ts';
+import { LoggerLevels } from '../common/platform/logging/logger-levels.ts';
+import { createPinoLogger } from '../common/platform/logging/pino-logger.ts';
+import { openTelemetry } from '../common/platform/open-telemetry.ts';
+import type { HttpServer } from '../services/http/server/http-server.ts';
 import { consoleHint } from './console-hint.ts';
 import { ExitCode } from './exit-code.ts';
 import { directoryOf, EVERY_ADDRESS, MACHINE_FILE } from './nodes/node-settings.ts';
@@ -149,21 +149,21 @@ async function runNode(
   if ([directoryOf(1), MACHINE_FILE].some((name) => existsSync(join(config.logDirs[0]!, name)))) {
     const [{ checkForNodes }, { NodeFileSystem }] = await Promise.all([
       import('./nodes/node-directories.ts'),
-      import('../platform/files/node-file-system.ts'),
+      import('../common/platform/files/node-file-system.ts'),
     ]);
     checkForNodes(new NodeFileSystem(), config);
   }
   const options = { config, logger, onFatal, signal, watchesLoop: true };
   const tracing = await openTelemetry();
   const broker = config.roles.broker
-    ? await (await import('../broker/broker.ts')).Broker.start({ ...options, tracing })
-    : await (await import('../broker/controller-node.ts')).ControllerNode.start(options);
+    ? await (await import('../broker/node/broker.ts')).Broker.start({ ...options, tracing })
+    : await (await import('../broker/node/controller-node.ts')).ControllerNode.start(options);
   const running = { boundListeners: broker.boundListeners, stop: () => broker.stop() };
   if (config.httpListeners.length + config.schemaRegistryListeners.length === 0) return running;
   return {
     ...running,
     async startHttp() {
-      const { loadHttpServer } = await import('../http/server/load.ts');
+      const { loadHttpServer } = await import('../services/http/server/load.ts');
       const HttpServer = await loadHttpServer();
       return HttpServer.start({
         config,

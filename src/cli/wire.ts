@@ -4,7 +4,7 @@
  * version, error}`. Holds one line in memory.
  */
 import { pipeline } from 'node:stream/promises';
-import { printable } from '../platform/printable.ts';
+import { printable } from '../common/platform/printable.ts';
 import { type WireMessage, wireBody, wireFrame } from './wire-message.ts';
 
 export interface WireOptions {

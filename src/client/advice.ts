@@ -1,6 +1,6 @@
 /** Explains connection failures and suggests what to change. */
 
-import { ConnectionError } from '../net/client-socket.ts';
+import { ConnectionError } from '../common/net/client-socket.ts';
 import type { Address } from './client-config.ts';
 
 /** The code of the system error that caused a failure, such as ECONNREFUSED. */

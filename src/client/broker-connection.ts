@@ -4,16 +4,16 @@ import { saslHandshakeRequest, saslHandshakeResponse } from '../../protocol/sche
 import { apiVersionsRequest, apiVersionsResponse } from '../../protocol/schema/18-api-versions.ts';
 import { saslAuthenticateRequest, saslAuthenticateResponse } from '../../protocol/schema/36-sasl-authenticate.ts';
 import { type Decoded, type Encodable, type Message, versionRange } from '../../protocol/schema/table.ts';
-import { ClientSocket, ConnectionError, type ReceivingMemory } from '../net/client-socket.ts';
-import type { Clock } from '../platform/clock.ts';
-import type { Network } from '../platform/network/network.ts';
-import { nodeNetwork } from '../platform/network/node-network.ts';
-import type { Random } from '../platform/random.ts';
-import type { Scheduler } from '../platform/scheduler.ts';
+import type { Scheduler } from '../common/async/scheduler.ts';
+import { unlessAborted } from '../common/async/unless-aborted.ts';
+import { ClientSocket, ConnectionError, type ReceivingMemory } from '../common/net/client-socket.ts';
+import type { Clock } from '../common/platform/clock.ts';
+import type { Network } from '../common/platform/network/network.ts';
+import { nodeNetwork } from '../common/platform/network/node-network.ts';
+import type { Random } from '../common/platform/random.ts';
 import type { Address, ClientConfig, SaslCredentials } from './client-config.ts';
 import { ScramClient } from './scram-client.ts';
 import type { Throttles } from './throttles.ts';
-import { unlessAborted } from './unless-aborted.ts';
 
 const API_VERSIONS = [apiVersionsRequest, apiVersionsResponse] as const;
 const SASL_HANDSHAKE = [saslHandshakeRequest, saslHandshakeResponse] as const;

@@ -2,8 +2,8 @@
  * A client's configuration with the keys of the Java clients, so that property files for Kafka's tools work unchanged.
  */
 import type { ScramMechanismName } from '../../protocol/sasl/scram.ts';
-import { JaasError, parseJaas } from '../config/security/jaas.ts';
-import type { ClientTls } from '../platform/network/network.ts';
+import { JaasError, parseJaas } from '../common/config/jaas.ts';
+import type { ClientTls } from '../common/platform/network/network.ts';
 
 export interface Address {
   readonly host: string;

@@ -1,5 +1,5 @@
 import { ErrorCode, errorName, KafkaError } from '../../protocol/errors.ts';
-import { ConnectionError } from '../net/client-socket.ts';
+import { ConnectionError } from '../common/net/client-socket.ts';
 
 /** Explains errors that users cause, and for which brokers send no message. */
 const MEANINGS: Readonly<Record<string, string>> = {

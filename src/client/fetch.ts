@@ -2,7 +2,8 @@ import type { KafkaError } from '../../protocol/errors.ts';
 import { batches } from '../../protocol/records/batch.ts';
 import { fetchRequest, fetchResponse } from '../../protocol/schema/01-fetch.ts';
 import type { Decoded } from '../../protocol/schema/table.ts';
-import { textKey } from '../collections/safe-keys.ts';
+import { unlessAborted } from '../common/async/unless-aborted.ts';
+import { textKey } from '../common/collections/safe-keys.ts';
 import { type Cluster, mayPass } from './cluster.ts';
 import { requestError, throwIfFailed } from './errors.ts';
 import { abortedFilter, type ConsumedMessage, readRecords } from './messages.ts';
@@ -14,7 +15,6 @@ import {
   partitionName,
   type TopicPartition,
 } from './offsets.ts';
-import { unlessAborted } from './unless-aborted.ts';
 import { Unpacker } from './unpacker.ts';
 
 const FETCH = [fetchRequest, fetchResponse] as const;

@@ -4,11 +4,11 @@
  */
 import { KafkaError } from '../../protocol/errors.ts';
 import type { Decoded, Encodable, Message } from '../../protocol/schema/table.ts';
-import type { Clock, Timer } from '../platform/clock.ts';
+import { unlessAborted } from '../common/async/unless-aborted.ts';
+import type { Clock, Timer } from '../common/platform/clock.ts';
 import type { Api, SendOptions } from './broker-connection.ts';
 import type { BrokerLink } from './connection-pool.ts';
 import type { Throttles } from './throttles.ts';
-import { unlessAborted } from './unless-aborted.ts';
 
 interface Waiting {
   readonly timer: Timer;

@@ -1,6 +1,6 @@
 /** Chooses partitions as the Java client does (`BuiltInPartitioner`, KIP-794). */
-import { murmur2 } from '../collections/java-hash.ts';
-import type { Random } from '../platform/random.ts';
+import { murmur2 } from '../common/collections/java-hash.ts';
+import type { Random } from '../common/platform/random.ts';
 
 /** `batch.size`, the default of the Java client. After this many bytes another partition is chosen. */
 const STICKY_BYTES = 16_384;

@@ -1,4 +1,4 @@
-import { refuseUnknown } from '../collections/refuse-unknown.ts';
+import { refuseUnknown } from '../common/collections/refuse-unknown.ts';
 import type { ProduceOutcome } from './delivery.ts';
 import { isList, type Message } from './messages.ts';
 

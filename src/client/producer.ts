@@ -2,7 +2,7 @@ import { errorName, isRetriable, KafkaError } from '../../protocol/errors.ts';
 import { buildBatch } from '../../protocol/records/builder.ts';
 import type { CompressionType } from '../../protocol/records/compression.ts';
 import { produceRequest, produceResponse } from '../../protocol/schema/00-produce.ts';
-import { ConnectionError } from '../net/client-socket.ts';
+import { ConnectionError } from '../common/net/client-socket.ts';
 import type { Cluster } from './cluster.ts';
 import { type BatchAnswer, type BatchAnswers, Delivery, type PartitionBatch, type ProduceOutcome } from './delivery.ts';
 import { requestError } from './errors.ts';

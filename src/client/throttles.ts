@@ -1,4 +1,4 @@
-import type { Clock } from '../platform/clock.ts';
+import type { Clock } from '../common/platform/clock.ts';
 
 /** Until when clients must wait. Clients that share the same quotas can share it. */
 export class Throttles {

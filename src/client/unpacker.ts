@@ -7,8 +7,8 @@ import { BatchView, batches } from '../../protocol/records/batch.ts';
 import { withCodec } from '../../protocol/records/builder.ts';
 import { COUNT } from '../../protocol/records/layout.ts';
 import { RecordCursor } from '../../protocol/records/record-cursor.ts';
-import type { Slices } from '../platform/scheduler.ts';
-import { runToEnd } from '../platform/workers/executor.ts';
+import type { Slices } from '../common/async/scheduler.ts';
+import { runToEnd } from '../common/platform/workers/executor.ts';
 import type { ClientPorts, Excerpt, ExcerptLimits } from './broker-connection.ts';
 
 /** What the object of a record or a header counts in the budget. Stored, it may take two bytes. */

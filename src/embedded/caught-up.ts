@@ -1,7 +1,7 @@
 import type { Position } from '../client/fetch.ts';
 import { findGroup, lagsOf } from '../client/groups/groups.ts';
 import { EARLIEST } from '../client/offsets.ts';
-import type { Clock } from '../platform/clock.ts';
+import type { Clock } from '../common/platform/clock.ts';
 import type { EmbeddedLink } from './link.ts';
 
 /** In these states the members of a group have their final partitions. */

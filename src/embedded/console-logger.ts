@@ -1,4 +1,4 @@
-import type { Logger } from '../platform/logging/logger.ts';
+import type { Logger } from '../common/platform/logging/logger.ts';
 
 type Write = (message: string, ...fields: object[]) => void;
 

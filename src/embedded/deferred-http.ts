@@ -2,10 +2,10 @@
  * The port of the schema registry in a broker without other HTTP listeners. Loading HTTP takes longer than the broker's start,
  * so it waits for the first connection.
  */
-import type { HttpEndpoint } from '../config/listeners/http-listeners.ts';
-import type { HttpServer } from '../http/server/http-server.ts';
-import type { Logger } from '../platform/logging/logger.ts';
-import { nodeNetwork } from '../platform/network/node-network.ts';
+import type { HttpEndpoint } from '../broker/config/listeners/http-listeners.ts';
+import type { Logger } from '../common/platform/logging/logger.ts';
+import { nodeNetwork } from '../common/platform/network/node-network.ts';
+import type { HttpServer } from '../services/http/server/http-server.ts';
 
 /** What embedded brokers need of their HTTP server. */
 export type ServedHttp = Pick<HttpServer, 'listeners' | 'schemaRegistryListeners' | 'reset' | 'stop' | 'abandon'>;

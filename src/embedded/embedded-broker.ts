@@ -1,8 +1,8 @@
-import type { Broker } from '../broker/broker.ts';
+import type { Broker } from '../broker/node/broker.ts';
 import type { LocalClient } from '../client/local/local-client.ts';
 import type { NewTopic } from '../client/topics.ts';
-import { hostAndPort, urlOf } from '../net/address.ts';
-import type { Clock } from '../platform/clock.ts';
+import { hostAndPort, urlOf } from '../common/net/address.ts';
+import type { Clock } from '../common/platform/clock.ts';
 import type { EarlierTopics } from './earlier-topics.ts';
 import { EmbeddedClient } from './embedded-client.ts';
 import type { Faults } from './faults.ts';

@@ -1,7 +1,7 @@
 /** The kinds of faults and the requests that they affect. */
 import { ErrorCode, type ErrorName } from '../../protocol/errors.ts';
-import { didYouMean } from '../collections/closest-name.ts';
-import { brokerHandlers } from '../handlers/table.ts';
+import { brokerHandlers } from '../broker/handlers/table.ts';
+import { didYouMean } from '../common/collections/closest-name.ts';
 
 const DISK_ERRORS = ['ENOSPC', 'EIO'] as const;
 const SWITCH_EFFECTS = ['barrier', 'disconnect', 'blackHole'];

@@ -1,10 +1,10 @@
 /** Injects faults, so that tests can see how a program handles a broker's problems. */
 import { KafkaError } from '../../protocol/errors.ts';
-import type { Intercepted } from '../broker/requests/dispatcher.ts';
-import { CloseConnection } from '../handlers/handler.ts';
-import type { RequestContext } from '../handlers/request-context.ts';
-import type { Clock } from '../platform/clock.ts';
-import type { MemoryFileSystem } from '../platform/files/memory-file-system.ts';
+import { CloseConnection } from '../broker/handlers/handler.ts';
+import type { RequestContext } from '../broker/handlers/request-context.ts';
+import type { Intercepted } from '../broker/node/requests/dispatcher.ts';
+import type { Clock } from '../common/platform/clock.ts';
+import type { MemoryFileSystem } from '../common/platform/files/memory-file-system.ts';
 import { ActiveFault, type HeldRequest, type InjectedFault } from './active-fault.ts';
 import { apiName, check, type Fault, type FaultTarget, type RefusedWrites, withoutAbsent } from './fault.ts';
 import { topicsOf } from './request-topics.ts';

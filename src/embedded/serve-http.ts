@@ -1,8 +1,8 @@
-import type { Broker } from '../broker/broker.ts';
-import type { BrokerConfig } from '../config/broker-config.ts';
-import type { HttpServer } from '../http/server/http-server.ts';
-import type { Clock } from '../platform/clock.ts';
-import { openTelemetry } from '../platform/open-telemetry.ts';
+import type { BrokerConfig } from '../broker/config/broker-config.ts';
+import type { Broker } from '../broker/node/broker.ts';
+import type { Clock } from '../common/platform/clock.ts';
+import { openTelemetry } from '../common/platform/open-telemetry.ts';
+import type { HttpServer } from '../services/http/server/http-server.ts';
 import type { ServedHttp } from './deferred-http.ts';
 
 export interface ServeHttpOptions {
@@ -34,7 +34,7 @@ export async function serveHttpLazily(options: ServeHttpOptions): Promise<Served
 }
 
 async function start({ config, broker, ...ports }: ServeHttpOptions): Promise<HttpServer> {
-  const { loadHttpServer } = await import('../http/server/load.ts');
+  const { loadHttpServer } = await import('../services/http/server/load.ts');
   const HttpServer = await loadHttpServer();
   const [logger, tracing] = [broker.loggerNamed('samsa.http'), await openTelemetry()];
   return HttpServer.start({ config, broker, logger, tracing, ...ports });

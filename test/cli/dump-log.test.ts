@@ -17,13 +17,13 @@ import { gunzipSync } from 'node:zlib';
 import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { buildBatch } from '../../protocol/records/builder.ts';
+import { Log } from '../../src/broker/log/log.ts';
+import { defaultLogConfig } from '../../src/broker/log/log-config.ts';
 import { dumpLogFiles } from '../../src/cli/dump-log/dump-log.ts';
 import type { DumpLogFlags } from '../../src/cli/dump-log/flags.ts';
-import { Log } from '../../src/log/log.ts';
-import { defaultLogConfig } from '../../src/log/log-config.ts';
-import { SystemClock } from '../../src/platform/clock.ts';
-import { NodeFileSystem } from '../../src/platform/files/node-file-system.ts';
-import { silentLogger } from '../../src/platform/logging/logger.ts';
+import { SystemClock } from '../../src/common/platform/clock.ts';
+import { NodeFileSystem } from '../../src/common/platform/files/node-file-system.ts';
+import { silentLogger } from '../../src/common/platform/logging/logger.ts';
 
 const GOLDEN = fileURLToPath(new URL('../golden/', import.meta.url));
 const LOG = '00000000000000000000.log';

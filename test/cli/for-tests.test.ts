@@ -7,7 +7,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { start } from '../../src/cli/start.ts';
 // `start` loads it when it is asked for, and loading takes long where each module is compiled first.
 import '../../src/cli/for-tests.ts';
-import type { Logger } from '../../src/platform/logging/logger.ts';
+import type { Logger } from '../../src/common/platform/logging/logger.ts';
 
 const LOG_DIR = join(tmpdir(), `samsa-is-not-there-${process.pid}`);
 

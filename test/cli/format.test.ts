@@ -4,18 +4,18 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { type FormatArguments, format, info } from '../../src/cli/format.ts';
-import { parseScramArgument } from '../../src/cli/scram-argument.ts';
-import { readMetaProperties } from '../../src/metadata/directories/meta-properties.ts';
-import { decodeRecord } from '../../src/metadata/image/records.ts';
+import { readMetaProperties } from '../../src/broker/metadata/directories/meta-properties.ts';
+import { decodeRecord } from '../../src/broker/metadata/image/records.ts';
 import {
   metadataVersionLevel,
   metadataVersionName,
   NEW_CLUSTER_VERSION,
   newClusterFeatures,
-} from '../../src/metadata/releases.ts';
-import { NodeFileSystem } from '../../src/platform/files/node-file-system.ts';
-import { parseCheckpoint } from '../../src/raft/checkpoint.ts';
+} from '../../src/broker/metadata/releases.ts';
+import { parseCheckpoint } from '../../src/broker/raft/checkpoint.ts';
+import { type FormatArguments, format, info } from '../../src/cli/format.ts';
+import { parseScramArgument } from '../../src/cli/scram-argument.ts';
+import { NodeFileSystem } from '../../src/common/platform/files/node-file-system.ts';
 import { startTestBroker } from '../support/test-broker.ts';
 
 const CLUSTER = 'AYoa2hTtRsGZ0XrC9bBtJQ';

@@ -2,7 +2,7 @@ import { EventEmitter } from 'node:events';
 import { describe, expect, test } from 'vitest';
 import { ExitCode } from '../../src/cli/exit-code.ts';
 import { type RunningBroker, type StartOptions, start } from '../../src/cli/start.ts';
-import type { Logger } from '../../src/platform/logging/logger.ts';
+import type { Logger } from '../../src/common/platform/logging/logger.ts';
 
 class Signals extends EventEmitter {
   readonly exits: number[] = [];

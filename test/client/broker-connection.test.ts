@@ -9,8 +9,8 @@ import { apiVersionsResponse } from '../../protocol/schema/18-api-versions.ts';
 import { Writer } from '../../protocol/wire/writer.ts';
 import { BrokerConnection } from '../../src/client/broker-connection.ts';
 import { clientConfig } from '../../src/client/client-config.ts';
-import { SystemClock } from '../../src/platform/clock.ts';
-import { systemRandom } from '../../src/platform/random.ts';
+import { SystemClock } from '../../src/common/platform/clock.ts';
+import { systemRandom } from '../../src/common/platform/random.ts';
 
 /** Knows ApiVersions up to version 4, as Apache Kafka 4.3, and refuses later ones in the form of version 0 (KIP-511). */
 async function startOldBroker(versions: number[]): Promise<number> {

@@ -9,11 +9,11 @@ import { clientConfig } from '../../src/client/client-config.ts';
 import { Cluster, type OpenBroker } from '../../src/client/cluster.ts';
 import { PartitionReader } from '../../src/client/partition-reader.ts';
 import { Producer } from '../../src/client/producer.ts';
+import { ConnectionError } from '../../src/common/net/client-socket.ts';
+import { AdjustableClock } from '../../src/common/platform/adjustable-clock.ts';
+import { SimulatedClock } from '../../src/common/platform/clock.ts';
+import { systemRandom } from '../../src/common/platform/random.ts';
 import { startBroker } from '../../src/index.ts';
-import { ConnectionError } from '../../src/net/client-socket.ts';
-import { AdjustableClock } from '../../src/platform/adjustable-clock.ts';
-import { SimulatedClock } from '../../src/platform/clock.ts';
-import { systemRandom } from '../../src/platform/random.ts';
 import { TimerDrivenClock } from '../support/clocks.ts';
 import { startTestBroker } from '../support/test-broker.ts';
 

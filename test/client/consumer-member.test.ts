@@ -8,7 +8,7 @@ import { committedOffsets } from '../../src/client/groups/committed-offsets.ts';
 import { GroupConsumer } from '../../src/client/groups/group-consumer.ts';
 import { GroupMember } from '../../src/client/groups/group-member.ts';
 import { findGroup } from '../../src/client/groups/groups.ts';
-import { systemRandom } from '../../src/platform/random.ts';
+import { systemRandom } from '../../src/common/platform/random.ts';
 import { eventually } from '../support/eventually.ts';
 import { startTestBroker } from '../support/test-broker.ts';
 import { type Before, watchedClient } from '../support/watched-client.ts';

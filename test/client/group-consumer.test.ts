@@ -5,7 +5,7 @@ import { Cluster } from '../../src/client/cluster.ts';
 import { committedOffsets } from '../../src/client/groups/committed-offsets.ts';
 import { GroupConsumer } from '../../src/client/groups/group-consumer.ts';
 import { Producer } from '../../src/client/producer.ts';
-import { systemRandom } from '../../src/platform/random.ts';
+import { systemRandom } from '../../src/common/platform/random.ts';
 import { eventually } from '../support/eventually.ts';
 import { startTestBroker } from '../support/test-broker.ts';
 import { FastClock, member, newcomer, nextTurn, ONLY, PROTOCOLS, read } from './group-consumers.ts';

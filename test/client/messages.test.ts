@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { buildBatch } from '../../protocol/records/builder.ts';
 import { buildEndTxnMarker } from '../../protocol/records/control.ts';
 import { readRecords, toRecord } from '../../src/client/messages.ts';
-import { runToEnd } from '../../src/platform/workers/executor.ts';
+import { runToEnd } from '../../src/common/platform/workers/executor.ts';
 
 const NOW_MS = 1_700_000_000_000;
 

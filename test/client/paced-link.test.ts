@@ -3,7 +3,7 @@ import type { BrokerLink } from '../../src/client/connection-pool.ts';
 import { ConnectionPool } from '../../src/client/connection-pool.ts';
 import { PacedLink } from '../../src/client/paced-link.ts';
 import { Throttles } from '../../src/client/throttles.ts';
-import { SimulatedClock } from '../../src/platform/clock.ts';
+import { SimulatedClock } from '../../src/common/platform/clock.ts';
 import * as api from '../support/apis.ts';
 
 it('a request that waits for its quota on a lost connection does not outlast the client', async () => {

@@ -5,9 +5,9 @@ import type { Decoded } from '../../protocol/schema/table.ts';
 import { clientConfig } from '../../src/client/client-config.ts';
 import { Cluster } from '../../src/client/cluster.ts';
 import { PartitionReader } from '../../src/client/partition-reader.ts';
-import { ConnectionError } from '../../src/net/client-socket.ts';
-import { SystemClock } from '../../src/platform/clock.ts';
-import { systemRandom } from '../../src/platform/random.ts';
+import { ConnectionError } from '../../src/common/net/client-socket.ts';
+import { SystemClock } from '../../src/common/platform/clock.ts';
+import { systemRandom } from '../../src/common/platform/random.ts';
 import { startTestBroker } from '../support/test-broker.ts';
 import { watchedClient } from '../support/watched-client.ts';
 

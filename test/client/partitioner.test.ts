@@ -2,8 +2,8 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { partitionForKey, StickyPartitions } from '../../src/client/partitioner.ts';
-import { murmur2 } from '../../src/collections/java-hash.ts';
-import { seededRandom } from '../../src/platform/random.ts';
+import { murmur2 } from '../../src/common/collections/java-hash.ts';
+import { seededRandom } from '../../src/common/platform/random.ts';
 
 interface GoldenKey {
   readonly key: string;

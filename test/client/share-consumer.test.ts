@@ -3,7 +3,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { PacedLink } from '../../src/client/paced-link.ts';
 import { prepareQueue } from '../../src/client/share/queue-settings.ts';
 import { ShareConsumer } from '../../src/client/share/share-consumer.ts';
-import { GROUP, Scene, TOPIC } from '../share/scene.ts';
+import { GROUP, Scene, TOPIC } from '../broker/share/scene.ts';
 
 test('a lock is lost when its connection closes, not only with the next request', () =>
   Scene.of({ broker: { 'offsets.topic.num.partitions': '1' } }, async (scene) => {

@@ -3,7 +3,7 @@ import { KafkaError } from '../../protocol/errors.ts';
 import { committedOffsets } from '../../src/client/groups/committed-offsets.ts';
 import type { LocalClient } from '../../src/client/local/local-client.ts';
 import { Transactions } from '../../src/client/transactions/transactions.ts';
-import { seededRandom } from '../../src/platform/random.ts';
+import { seededRandom } from '../../src/common/platform/random.ts';
 import { startTestBroker } from '../support/test-broker.ts';
 
 const settings = { 'transaction.state.log.num.partitions': '1', 'offsets.topic.num.partitions': '1' };

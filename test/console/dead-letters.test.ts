@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { readDeadLetters } from '../../console/api/queues.ts';
-import { startHttp } from '../http/support.ts';
+import { startHttp } from '../services/http/support.ts';
 
 test('the dead letters of a queue are found behind those of other queues', async () => {
   const { url, call } = await startHttp();

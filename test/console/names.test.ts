@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { deleteGroup, describeGroup, listGroups, resetOffsets } from '../../console/api/groups.ts';
 import { href, parse } from '../../console/app/address.ts';
-import { sharedHttp } from '../http/support.ts';
+import { sharedHttp } from '../services/http/support.ts';
 
 const startHttp = sharedHttp();
 

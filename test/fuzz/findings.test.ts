@@ -7,9 +7,9 @@ import {
   shareGroupHeartbeatRequest,
   shareGroupHeartbeatResponse,
 } from '../../protocol/schema/76-share-group-heartbeat.ts';
-import { acquire } from '../../src/share/acquisition.ts';
-import { RecordState, Window } from '../../src/share/window.ts';
-import { sharedHttp } from '../http/support.ts';
+import { acquire } from '../../src/broker/share/acquisition.ts';
+import { RecordState, Window } from '../../src/broker/share/window.ts';
+import { sharedHttp } from '../services/http/support.ts';
 import * as api from '../support/apis.ts';
 import { NEVER_MS } from '../support/timeouts.ts';
 

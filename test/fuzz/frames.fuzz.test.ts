@@ -12,8 +12,8 @@ import { apis } from '../../protocol/schema/requests.ts';
 import { DecodeError } from '../../protocol/wire/decode-error.ts';
 import { FrameSplitter } from '../../protocol/wire/frame-splitter.ts';
 import { Writer } from '../../protocol/wire/writer.ts';
-import type { FrameHandler } from '../../src/net/connection.ts';
-import { framed, startServer, TestClient } from '../net/support.ts';
+import type { FrameHandler } from '../../src/common/net/connection.ts';
+import { framed, startServer, TestClient } from '../broker/network/support.ts';
 import { type FuzzRandom, fuzz, goldenVectors, timeoutMs } from './support.ts';
 
 const requests = new Map(apis.map(({ request }) => [request.apiKey, request]));

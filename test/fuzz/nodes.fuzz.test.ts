@@ -5,10 +5,10 @@
 import { expect, test } from 'vitest';
 import { errorName } from '../../protocol/errors.ts';
 import { apis } from '../../protocol/schema/requests.ts';
+import { supportedFeatures } from '../../src/broker/metadata/features.ts';
+import type { MetadataImage } from '../../src/broker/metadata/image/image.ts';
 import { BrokerConnection } from '../../src/client/broker-connection.ts';
 import { clientConfig } from '../../src/client/client-config.ts';
-import { supportedFeatures } from '../../src/metadata/features.ts';
-import type { MetadataImage } from '../../src/metadata/image/image.ts';
 import { BrokerCluster, CLIENT, imageOf } from '../simulation/broker-cluster.ts';
 import { bodyOf, type Known } from './bodies.ts';
 import { fuzz, timeoutMs } from './support.ts';

@@ -7,7 +7,7 @@ import { readFileSync } from 'node:fs';
 import { gunzipSync } from 'node:zlib';
 import { messageNamed } from '../../protocol/messages.ts';
 import type { Message } from '../../protocol/schema/table.ts';
-import { type Random, seededRandom } from '../../src/platform/random.ts';
+import { type Random, seededRandom } from '../../src/common/platform/random.ts';
 import { POLL_TIMEOUT_MS, TEST_TIMEOUT_MS } from '../support/timeouts.ts';
 
 export const isLong = process.env.FUZZ_SECONDS !== undefined;

@@ -2,7 +2,7 @@
 
 import { buildBatch } from '../../protocol/records/builder.ts';
 import { type Fields, inVersions, type Message, versionRange } from '../../protocol/schema/table.ts';
-import { seededRandom } from '../../src/platform/random.ts';
+import { seededRandom } from '../../src/common/platform/random.ts';
 import { bodyOf, type Known, type Values } from './bodies.ts';
 import { COLLIDING_LENGTH, JSON_SHAPES, longName, MAX_HASHED_LENGTH, PATTERNS } from './corpus/hostile.ts';
 import { fitting, fittingOfApi, HARMLESS_BY_API, type Scene, WAITS } from './corpus/requests.ts';

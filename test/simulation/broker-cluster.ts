@@ -1,20 +1,21 @@
 /** Whole brokers on simulated machines, some of which are controllers; and clients on a machine of their own. */
-import { Broker } from '../../src/broker/broker.ts';
+
+import type { BrokerConfig } from '../../src/broker/config/broker-config.ts';
+import { loadBrokerConfig } from '../../src/broker/config/load-broker-config.ts';
+import { formatDirectories } from '../../src/broker/metadata/directories/format.ts';
+import type { MetadataImage } from '../../src/broker/metadata/image/image.ts';
+import { NEW_CLUSTER_VERSION } from '../../src/broker/metadata/releases.ts';
+import { Broker } from '../../src/broker/node/broker.ts';
+import { SimulatedStore } from '../../src/broker/tier/stores/simulated-store.ts';
+import { Tier } from '../../src/broker/tier/tier.ts';
 import { clientConfig } from '../../src/client/client-config.ts';
 import { Cluster } from '../../src/client/cluster.ts';
-import type { BrokerConfig } from '../../src/config/broker-config.ts';
-import { loadBrokerConfig } from '../../src/config/load-broker-config.ts';
-import { formatDirectories } from '../../src/metadata/directories/format.ts';
-import type { MetadataImage } from '../../src/metadata/image/image.ts';
-import { NEW_CLUSTER_VERSION } from '../../src/metadata/releases.ts';
-import { MemoryFileSystem } from '../../src/platform/files/memory-file-system.ts';
-import { silentLogger } from '../../src/platform/logging/logger.ts';
-import { seededRandom } from '../../src/platform/random.ts';
-import type { SimulatedMachine } from '../../src/platform/simulation/simulated-machine.ts';
-import { VirtualTime } from '../../src/platform/simulation/virtual-time.ts';
-import { InlineExecutor } from '../../src/platform/workers/executor.ts';
-import { SimulatedStore } from '../../src/tier/stores/simulated-store.ts';
-import { Tier } from '../../src/tier/tier.ts';
+import { MemoryFileSystem } from '../../src/common/platform/files/memory-file-system.ts';
+import { silentLogger } from '../../src/common/platform/logging/logger.ts';
+import { seededRandom } from '../../src/common/platform/random.ts';
+import type { SimulatedMachine } from '../../src/common/platform/simulation/simulated-machine.ts';
+import { VirtualTime } from '../../src/common/platform/simulation/virtual-time.ts';
+import { InlineExecutor } from '../../src/common/platform/workers/executor.ts';
 import * as api from '../support/apis.ts';
 import { CLUSTER_ID, LISTENER, voter } from '../support/quorum-node.ts';
 import { World } from './world.ts';

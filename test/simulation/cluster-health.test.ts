@@ -3,8 +3,8 @@
  * tools, in real processes.
  */
 import { describe, expect, it } from 'vitest';
-import { describeCluster } from '../../src/cli/client/cluster/overview.ts';
-import { Output } from '../../src/cli/client/output.ts';
+import { describeCluster } from '../../src/cli/commands/cluster/overview.ts';
+import { Output } from '../../src/cli/commands/output.ts';
 import { clientConfig } from '../../src/client/client-config.ts';
 import { Cluster } from '../../src/client/cluster.ts';
 import * as api from '../support/apis.ts';

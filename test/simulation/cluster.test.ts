@@ -1,8 +1,8 @@
 /** The metadata of a cluster of whole brokers on simulated machines. */
 import { expect, it } from 'vitest';
 import { ErrorCode } from '../../protocol/errors.ts';
-import { AlterConfigOp } from '../../src/metadata/controller-requests.ts';
-import { ConfigResource } from '../../src/metadata/image/image.ts';
+import { AlterConfigOp } from '../../src/broker/metadata/controller-requests.ts';
+import { ConfigResource } from '../../src/broker/metadata/image/image.ts';
 import * as api from '../support/apis.ts';
 import { BrokerCluster, imageOf, SOON_MS } from './broker-cluster.ts';
 import { bytesOf } from './cluster/replica-watch.ts';

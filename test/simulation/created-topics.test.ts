@@ -1,7 +1,7 @@
 /** Clients create topics while nodes crash. `npm run test:simulation -- topics --seed 7` repeats one seed, and tells its story. */
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { BrokerSessions } from '../../src/metadata/broker-sessions.ts';
-import { LeaderProgress } from '../../src/raft/leader-progress.ts';
+import { BrokerSessions } from '../../src/broker/metadata/broker-sessions.ts';
+import { LeaderProgress } from '../../src/broker/raft/leader-progress.ts';
 import { seeds } from '../support/long.ts';
 import { runCreatedTopics } from './created-topics.ts';
 import { findViolation, forSeeds, overSeeds } from './seeds.ts';

@@ -1,7 +1,7 @@
 /** A cluster of three whose clients create topics while nodes crash and links break. */
 import { isDeepStrictEqual } from 'node:util';
 import { ErrorCode } from '../../protocol/errors.ts';
-import { Violation } from '../raft/simulation/safety.ts';
+import { Violation } from '../broker/raft/simulation/safety.ts';
 import { BrokerCluster, imageOf } from './broker-cluster.ts';
 
 const IDS = [1, 2, 3];

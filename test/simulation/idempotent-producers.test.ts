@@ -1,7 +1,7 @@
 /** Producers write while nodes crash. `npm run test:simulation -- producers --seed 7` repeats one seed, and tells its story. */
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { ProducerState } from '../../src/log/appends/producer-state.ts';
-import { MemoryFileSystem } from '../../src/platform/files/memory-file-system.ts';
+import { ProducerState } from '../../src/broker/log/appends/producer-state.ts';
+import { MemoryFileSystem } from '../../src/common/platform/files/memory-file-system.ts';
 import { runIdempotentProducers } from './idempotent-producers.ts';
 import { forSeeds, overSeeds } from './seeds.ts';
 

@@ -5,7 +5,7 @@
 import { ErrorCode } from '../../protocol/errors.ts';
 import { PartitionReader } from '../../src/client/partition-reader.ts';
 import { Producer } from '../../src/client/producer.ts';
-import { Violation } from '../raft/simulation/safety.ts';
+import { Violation } from '../broker/raft/simulation/safety.ts';
 import { BrokerCluster, CLIENT } from './broker-cluster.ts';
 
 const IDS = [1, 2, 3];

@@ -1,6 +1,6 @@
 /** Clusters of several machines, each with `samsa start --brokers N` (ADR 0061). */
 import { expect, test } from 'vitest';
-import { addController, removeController } from '../../src/client/admin/nodes/controllers.ts';
+import { addController, removeController } from '../../src/admin/nodes/controllers.ts';
 import { Machines } from './machines.ts';
 import { forSeeds, overSeeds } from './seeds.ts';
 

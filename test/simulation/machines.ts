@@ -1,17 +1,18 @@
 /** `samsa start --brokers N` on simulated machines. The nodes of a machine share its process, so they end together. */
-import { Broker } from '../../src/broker/broker.ts';
+
+import { clusterHealth } from '../../src/admin/health/cluster-health.ts';
+import { quorumOf } from '../../src/admin/health/controllers.ts';
+import { removeNode } from '../../src/admin/nodes/removal.ts';
+import { loadBrokerConfig } from '../../src/broker/config/load-broker-config.ts';
+import { Broker } from '../../src/broker/node/broker.ts';
 import { prepareNodes } from '../../src/cli/nodes/prepare-nodes.ts';
-import { removeNode } from '../../src/client/admin/nodes/removal.ts';
 import { clientConfig } from '../../src/client/client-config.ts';
 import { Cluster } from '../../src/client/cluster.ts';
-import { clusterHealth } from '../../src/client/health/cluster-health.ts';
-import { quorumOf } from '../../src/client/health/controllers.ts';
-import { loadBrokerConfig } from '../../src/config/load-broker-config.ts';
 // Nodes load these two on demand, and virtual time does not wait for that.
-import '../../src/broker/requests/sasl-listener.ts';
-import '../../src/metadata/auto-voters.ts';
-import type { SimulatedMachine } from '../../src/platform/simulation/simulated-machine.ts';
-import { InlineExecutor } from '../../src/platform/workers/executor.ts';
+import '../../src/broker/node/requests/sasl-listener.ts';
+import '../../src/broker/metadata/auto-voters.ts';
+import type { SimulatedMachine } from '../../src/common/platform/simulation/simulated-machine.ts';
+import { InlineExecutor } from '../../src/common/platform/workers/executor.ts';
 import * as api from '../support/apis.ts';
 import { linesLogger } from '../support/lines-logger.ts';
 import { World } from './world.ts';

@@ -1,12 +1,12 @@
 /** Nodes that start with empty disks on simulated machines. */
 import { describeQuorumRequest, describeQuorumResponse } from '../../protocol/schema/55-describe-quorum.ts';
-import { Broker } from '../../src/broker/broker.ts';
+import { loadBrokerConfig } from '../../src/broker/config/load-broker-config.ts';
+import { Broker } from '../../src/broker/node/broker.ts';
 import { clientConfig } from '../../src/client/client-config.ts';
 import { Cluster } from '../../src/client/cluster.ts';
-import { loadBrokerConfig } from '../../src/config/load-broker-config.ts';
-import { MemoryFileSystem } from '../../src/platform/files/memory-file-system.ts';
-import type { SimulatedMachine } from '../../src/platform/simulation/simulated-machine.ts';
-import { InlineExecutor } from '../../src/platform/workers/executor.ts';
+import { MemoryFileSystem } from '../../src/common/platform/files/memory-file-system.ts';
+import type { SimulatedMachine } from '../../src/common/platform/simulation/simulated-machine.ts';
+import { InlineExecutor } from '../../src/common/platform/workers/executor.ts';
 import * as api from '../support/apis.ts';
 import { linesLogger } from '../support/lines-logger.ts';
 import { World } from './world.ts';

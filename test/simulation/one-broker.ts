@@ -1,12 +1,13 @@
 /** A broker on a simulated machine, and clients on another. */
-import { Broker } from '../../src/broker/broker.ts';
+
+import type { BrokerConfig } from '../../src/broker/config/broker-config.ts';
+import { loadBrokerConfig } from '../../src/broker/config/load-broker-config.ts';
+import { Broker } from '../../src/broker/node/broker.ts';
 import { clientConfig } from '../../src/client/client-config.ts';
 import { Cluster } from '../../src/client/cluster.ts';
-import type { BrokerConfig } from '../../src/config/broker-config.ts';
-import { loadBrokerConfig } from '../../src/config/load-broker-config.ts';
-import { silentLogger } from '../../src/platform/logging/logger.ts';
-import type { SimulatedMachine } from '../../src/platform/simulation/simulated-machine.ts';
-import { InlineExecutor } from '../../src/platform/workers/executor.ts';
+import { silentLogger } from '../../src/common/platform/logging/logger.ts';
+import type { SimulatedMachine } from '../../src/common/platform/simulation/simulated-machine.ts';
+import { InlineExecutor } from '../../src/common/platform/workers/executor.ts';
 import * as api from '../support/apis.ts';
 import { World } from './world.ts';
 

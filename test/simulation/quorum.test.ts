@@ -3,8 +3,8 @@
  * a bad network. `npm run test:simulation -- quorum --seed 7` repeats one seed and tells its story, `--seeds 10000` runs so many.
  */
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { MemoryFileSystem } from '../../src/platform/files/memory-file-system.ts';
-import { QuorumMember } from '../../src/raft/quorum-member.ts';
+import { QuorumMember } from '../../src/broker/raft/quorum-member.ts';
+import { MemoryFileSystem } from '../../src/common/platform/files/memory-file-system.ts';
 import { runQuorum } from './quorum.ts';
 import { findViolation, forSeeds, overSeeds } from './seeds.ts';
 

@@ -1,6 +1,6 @@
 /** A quorum of controllers as it is in production, but for time, disks and network. */
 
-import { Safety } from '../raft/simulation/safety.ts';
+import { Safety } from '../broker/raft/simulation/safety.ts';
 import { QuorumNode, voter } from '../support/quorum-node.ts';
 import { World } from './world.ts';
 

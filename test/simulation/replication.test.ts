@@ -2,10 +2,10 @@
 import { expect, it } from 'vitest';
 import { ErrorCode } from '../../protocol/errors.ts';
 import { batches } from '../../protocol/records/batch.ts';
+import type { PartitionRegistration } from '../../src/broker/metadata/image/image.ts';
 import { throwIfFailed } from '../../src/client/errors.ts';
-import type { PartitionRegistration } from '../../src/metadata/image/image.ts';
-import { MemoryFileSystem } from '../../src/platform/files/memory-file-system.ts';
-import { batch } from '../log/fixture.ts';
+import { MemoryFileSystem } from '../../src/common/platform/files/memory-file-system.ts';
+import { batch } from '../broker/log/fixture.ts';
 import * as api from '../support/apis.ts';
 import { BrokerCluster, imageOf, SOON_MS } from './broker-cluster.ts';
 

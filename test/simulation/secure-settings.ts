@@ -1,5 +1,5 @@
 // Brokers load it when they need it. That takes real time, for which virtual time does not wait.
-import '../../src/broker/requests/sasl-listener.ts';
+import '../../src/broker/node/requests/sasl-listener.ts';
 
 const MODULE = 'org.apache.kafka.common.security.plain.PlainLoginModule required';
 const USERS = `${MODULE} username="node" password="node's" user_node="node's" user_alice="alice's";`;

@@ -4,7 +4,7 @@
  * process has the counts.
  */
 import { inspect } from 'node:util';
-import { troubledWorld } from '../raft/simulation/troubled-world.ts';
+import { troubledWorld } from '../broker/raft/simulation/troubled-world.ts';
 import { describeLoss, type Loss } from './cluster/loss-watch.ts';
 import { plantedBugs } from './cluster/planted-bugs.ts';
 import { plantedBalancingBugs, runBalancing } from './cluster/run-balancing.ts';

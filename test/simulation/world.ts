@@ -3,13 +3,13 @@
  * killed, machines lose power, links are cut, connections break.
  */
 import { crc32 } from 'node:zlib';
-import type { Timer } from '../../src/platform/clock.ts';
-import type { MemoryFileSystem } from '../../src/platform/files/memory-file-system.ts';
-import { type Random, seededRandom } from '../../src/platform/random.ts';
-import { type ProcessPorts, SimulatedMachine } from '../../src/platform/simulation/simulated-machine.ts';
-import { SimulatedNetwork } from '../../src/platform/simulation/simulated-network.ts';
-import { VirtualTime } from '../../src/platform/simulation/virtual-time.ts';
-import { Violation } from '../raft/simulation/safety.ts';
+import type { Timer } from '../../src/common/platform/clock.ts';
+import type { MemoryFileSystem } from '../../src/common/platform/files/memory-file-system.ts';
+import { type Random, seededRandom } from '../../src/common/platform/random.ts';
+import { type ProcessPorts, SimulatedMachine } from '../../src/common/platform/simulation/simulated-machine.ts';
+import { SimulatedNetwork } from '../../src/common/platform/simulation/simulated-network.ts';
+import { VirtualTime } from '../../src/common/platform/simulation/virtual-time.ts';
+import { Violation } from '../broker/raft/simulation/safety.ts';
 
 /** What a machine runs whenever it starts. Rejects when it cannot go on. */
 export type Program = (ports: ProcessPorts) => Promise<void>;

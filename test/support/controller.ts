@@ -1,19 +1,19 @@
 /** The requests that change the metadata through a controller, without a broker and its handlers. */
-import { createAcls, deleteAcls } from '../../src/metadata/control/acl-control.ts';
-import { alterPartitions } from '../../src/metadata/control/alter-partition.ts';
-import { allocateProducerIds } from '../../src/metadata/control/broker-control.ts';
-import { alterClientQuotas } from '../../src/metadata/control/client-quota-control.ts';
-import { alterConfigs, incrementalAlterConfigs } from '../../src/metadata/control/config-control.ts';
-import type { Decision, DecisionPorts } from '../../src/metadata/control/decision.ts';
-import { assignReplicasToDirs } from '../../src/metadata/control/directory-control.ts';
-import { electLeaders } from '../../src/metadata/control/leader-election.ts';
-import { alterReassignments } from '../../src/metadata/control/reassignment-control.ts';
-import { resetMetadata } from '../../src/metadata/control/reset-control.ts';
-import { alterScramCredentials } from '../../src/metadata/control/scram-control.ts';
-import { createToken, expireToken, renewToken } from '../../src/metadata/control/token-control.ts';
-import { createPartitions, createTopics, deleteTopics } from '../../src/metadata/control/topic-control.ts';
-import type { Controller } from '../../src/metadata/controller.ts';
-import type { MetadataImage } from '../../src/metadata/image/image.ts';
+import { createAcls, deleteAcls } from '../../src/broker/metadata/control/acl-control.ts';
+import { alterPartitions } from '../../src/broker/metadata/control/alter-partition.ts';
+import { allocateProducerIds } from '../../src/broker/metadata/control/broker-control.ts';
+import { alterClientQuotas } from '../../src/broker/metadata/control/client-quota-control.ts';
+import { alterConfigs, incrementalAlterConfigs } from '../../src/broker/metadata/control/config-control.ts';
+import type { Decision, DecisionPorts } from '../../src/broker/metadata/control/decision.ts';
+import { assignReplicasToDirs } from '../../src/broker/metadata/control/directory-control.ts';
+import { electLeaders } from '../../src/broker/metadata/control/leader-election.ts';
+import { alterReassignments } from '../../src/broker/metadata/control/reassignment-control.ts';
+import { resetMetadata } from '../../src/broker/metadata/control/reset-control.ts';
+import { alterScramCredentials } from '../../src/broker/metadata/control/scram-control.ts';
+import { createToken, expireToken, renewToken } from '../../src/broker/metadata/control/token-control.ts';
+import { createPartitions, createTopics, deleteTopics } from '../../src/broker/metadata/control/topic-control.ts';
+import type { Controller } from '../../src/broker/metadata/controller.ts';
+import type { MetadataImage } from '../../src/broker/metadata/image/image.ts';
 
 export function requestsTo(controller: Controller) {
   /** Decisions that use all ports, one of them, or none. */

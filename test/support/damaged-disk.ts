@@ -7,7 +7,7 @@ import { expect } from 'vitest';
 import { KafkaError } from '../../protocol/errors.ts';
 import { batches, records } from '../../protocol/records/batch.ts';
 import type { CompressionType } from '../../protocol/records/compression.ts';
-import { Broker } from '../../src/broker/broker.ts';
+import { Broker } from '../../src/broker/node/broker.ts';
 import { alterConfigs, ConfigOperation, ConfigResourceType } from '../../src/client/configs.ts';
 import { commitOffsets, committedOffsets } from '../../src/client/groups/committed-offsets.ts';
 import type { LocalClient } from '../../src/client/local/local-client.ts';

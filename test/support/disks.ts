@@ -1,12 +1,12 @@
 /** Disks that are taken out of one simulated machine and put into another, what their logs hold, and what a broker serves of it. */
 import { join } from 'node:path';
 import { batches, records } from '../../protocol/records/batch.ts';
-import { Broker } from '../../src/broker/broker.ts';
-import { loadBrokerConfig } from '../../src/config/load-broker-config.ts';
-import { SystemClock } from '../../src/platform/clock.ts';
-import { MemoryFileSystem } from '../../src/platform/files/memory-file-system.ts';
-import { silentLogger } from '../../src/platform/logging/logger.ts';
-import { InlineExecutor } from '../../src/platform/workers/executor.ts';
+import { loadBrokerConfig } from '../../src/broker/config/load-broker-config.ts';
+import { Broker } from '../../src/broker/node/broker.ts';
+import { SystemClock } from '../../src/common/platform/clock.ts';
+import { MemoryFileSystem } from '../../src/common/platform/files/memory-file-system.ts';
+import { silentLogger } from '../../src/common/platform/logging/logger.ts';
+import { InlineExecutor } from '../../src/common/platform/workers/executor.ts';
 
 /** Files by their path on the disk. */
 export type Disk = ReadonlyMap<string, Buffer>;

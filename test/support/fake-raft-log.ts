@@ -1,6 +1,6 @@
 /** A metadata log in memory, for tests of what stands on it: appends at once, counts flushes, fails on demand. */
 import { BatchView, batches } from '../../protocol/records/batch.ts';
-import type { RaftLog } from '../../src/raft/raft-log.ts';
+import type { RaftLog } from '../../src/broker/raft/raft-log.ts';
 
 /** What survives a close, or a crash: the bytes that were flushed. */
 export interface FakeDisk {

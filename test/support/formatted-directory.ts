@@ -1,11 +1,11 @@
 import { mkdtemp } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { formatDirectories } from '../../src/metadata/directories/format.ts';
-import { metadataVersionLevel } from '../../src/metadata/releases.ts';
-import { SystemClock } from '../../src/platform/clock.ts';
-import { NodeFileSystem } from '../../src/platform/files/node-file-system.ts';
-import { systemRandom } from '../../src/platform/random.ts';
+import { formatDirectories } from '../../src/broker/metadata/directories/format.ts';
+import { metadataVersionLevel } from '../../src/broker/metadata/releases.ts';
+import { SystemClock } from '../../src/common/platform/clock.ts';
+import { NodeFileSystem } from '../../src/common/platform/files/node-file-system.ts';
+import { systemRandom } from '../../src/common/platform/random.ts';
 
 /** A directory of a new cluster with the features of an older release of Kafka, to start a test broker on. */
 export async function directoryOf(release: string, kind: 'standalone' | 'static' = 'standalone'): Promise<string> {

@@ -1,4 +1,4 @@
-import type { Logger } from '../../src/platform/logging/logger.ts';
+import type { Logger } from '../../src/common/platform/logging/logger.ts';
 
 /** Adds every message to `lines`. */
 export function linesLogger(lines: string[]): Logger {

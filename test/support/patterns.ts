@@ -1,5 +1,5 @@
-import { patternMatcher } from '../../src/config/pattern-matcher.ts';
-import { InlineSandbox } from '../../src/platform/workers/sandbox.ts';
+import { patternMatcher } from '../../src/broker/config/pattern-matcher.ts';
+import { InlineSandbox } from '../../src/common/platform/workers/sandbox.ts';
 
 export const matchRe2 = patternMatcher(new InlineSandbox(), 'test', 're2');
 export const matchJava = patternMatcher(new InlineSandbox(), 'test', 'java');

@@ -1,5 +1,5 @@
 import { expect } from 'vitest';
-import { supportedFeatures } from '../../src/metadata/features.ts';
+import { supportedFeatures } from '../../src/broker/metadata/features.ts';
 import * as api from './apis.ts';
 import type { RawClient } from './raw-client.ts';
 

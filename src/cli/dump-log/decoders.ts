@@ -9,9 +9,9 @@ import { transactionLogValue } from '../../../protocol/schema/records/transactio
 import { type Message, versionRange } from '../../../protocol/schema/table.ts';
 import { DecodeError } from '../../../protocol/wire/decode-error.ts';
 import { Reader } from '../../../protocol/wire/reader.ts';
-import { STATES, stateWithId } from '../../coordinator/transaction/states.ts';
-import { metadataRecords } from '../../metadata/image/records.ts';
-import { decodeRemoteRecord } from '../../tier/metadata/records.ts';
+import { STATES, stateWithId } from '../../broker/coordinator/transaction/states.ts';
+import { metadataRecords } from '../../broker/metadata/image/records.ts';
+import { decodeRemoteRecord } from '../../broker/tier/metadata/records.ts';
 import { type JavaJson, javaJson, javaJsonText, javaString, NumberText } from './java-text.ts';
 import { remoteMetadataText } from './remote-metadata-text.ts';
 

@@ -1,5 +1,5 @@
 /** Writes lines to a stream in large chunks and waits for each. So the file is read no faster than the output. */
-import { printable } from '../../platform/printable.ts';
+import { printable } from '../../common/platform/printable.ts';
 
 const CHUNK_CHARS = 65_536;
 

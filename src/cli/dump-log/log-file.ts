@@ -4,7 +4,7 @@ import { BatchView, type Record, records } from '../../../protocol/records/batch
 import { type ControlType, controlType } from '../../../protocol/records/control.ts';
 import { DecodeError } from '../../../protocol/wire/decode-error.ts';
 import { writeInt64 } from '../../../protocol/wire/integers.ts';
-import { batchFault } from '../../log/appends/batch-fault.ts';
+import { batchFault } from '../../broker/log/appends/batch-fault.ts';
 import { batchLine } from './batch-line.ts';
 import { type FoundBatch, type WalkEnd, walkBatches } from './batch-walk.ts';
 import type { ByteSource } from './byte-source.ts';

@@ -1,5 +1,5 @@
 /** Dumps an `.index` file and compares it with the `.log` beside it. */
-import { OffsetIndex } from '../../log/segments/offset-index.ts';
+import { OffsetIndex } from '../../broker/log/segments/offset-index.ts';
 import { lastOffsetText } from './batch-line.ts';
 import { walkBatches } from './batch-walk.ts';
 import type { ByteSource } from './byte-source.ts';

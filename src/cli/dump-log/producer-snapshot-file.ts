@@ -3,7 +3,7 @@ import { codec } from '../../../protocol/codec.ts';
 import { producerSnapshot } from '../../../protocol/schema/records/producer-snapshot.ts';
 import { DecodeError } from '../../../protocol/wire/decode-error.ts';
 import { Reader } from '../../../protocol/wire/reader.ts';
-import { decodeProducerSnapshot } from '../../log/appends/producer-snapshot.ts';
+import { decodeProducerSnapshot } from '../../broker/log/appends/producer-snapshot.ts';
 import { optionalLong } from './java-text.ts';
 import { counted, type Verdict } from './verdict.ts';
 

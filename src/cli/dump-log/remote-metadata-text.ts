@@ -1,5 +1,5 @@
 /** Formats a record of `__remote_log_metadata` as the `toString` methods of Kafka's classes do. */
-import type { RemoteRecord, SegmentState } from '../../tier/metadata/records.ts';
+import type { RemoteRecord, SegmentState } from '../../broker/tier/metadata/records.ts';
 
 const STATE_NAMES: Readonly<Record<SegmentState, string>> = {
   copyStarted: 'COPY_SEGMENT_STARTED',

@@ -1,12 +1,17 @@
 /** Dumps small files of a data directory that Kafka's tool does not know. */
-import { type EpochEntry, type OffsetEntry, parseEpochs, parseOffsets } from '../../log/directories/checkpoint-file.ts';
+import {
+  type EpochEntry,
+  type OffsetEntry,
+  parseEpochs,
+  parseOffsets,
+} from '../../broker/log/directories/checkpoint-file.ts';
 import {
   LEADER_EPOCH_CHECKPOINT,
   PARTITION_METADATA,
   parsePartitionMetadata,
-} from '../../log/directories/file-names.ts';
-import { META_PROPERTIES, parseMetaProperties } from '../../metadata/directories/meta-properties.ts';
-import { parseQuorumState } from '../../raft/quorum-state.ts';
+} from '../../broker/log/directories/file-names.ts';
+import { META_PROPERTIES, parseMetaProperties } from '../../broker/metadata/directories/meta-properties.ts';
+import { parseQuorumState } from '../../broker/raft/quorum-state.ts';
 import { counted, type Verdict } from './verdict.ts';
 
 export type SmallFileDumper = (bytes: Buffer, path: string) => Generator<string, Verdict>;

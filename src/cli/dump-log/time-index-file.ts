@@ -1,8 +1,8 @@
 /** Dumps a `.timeindex` file and compares it with the `.log` and `.index` beside it. */
 import { KafkaError } from '../../../protocol/errors.ts';
 import { type BatchView, records } from '../../../protocol/records/batch.ts';
-import { OffsetIndex } from '../../log/segments/offset-index.ts';
-import { TimeIndex } from '../../log/segments/time-index.ts';
+import { OffsetIndex } from '../../broker/log/segments/offset-index.ts';
+import { TimeIndex } from '../../broker/log/segments/time-index.ts';
 import { lastOffsetText } from './batch-line.ts';
 import { walkBatches } from './batch-walk.ts';
 import type { ByteSource } from './byte-source.ts';

@@ -1,5 +1,5 @@
 /** Dumps a `.txnindex` file: the aborted transactions of a segment. */
-import { TransactionIndex } from '../../log/segments/transaction-index.ts';
+import { TransactionIndex } from '../../broker/log/segments/transaction-index.ts';
 import { int64Text } from './java-text.ts';
 import { counted, Faults, type Verdict } from './verdict.ts';
 

@@ -4,21 +4,21 @@ import {
   controllerRegistrationRequest,
   controllerRegistrationResponse,
 } from '../../../protocol/schema/70-controller-registration.ts';
-import { CONTROLLERS, DESCRIBE_CLUSTER, RETRY_MS } from '../../broker/founding.ts';
-import type { NodeClient } from '../../broker/nodes/node-client.ts';
-import { NodeConnections } from '../../broker/nodes/node-connections.ts';
+import type { BrokerConfig } from '../../broker/config/broker-config.ts';
+import { SECURITY_PROTOCOLS } from '../../broker/config/listeners/listeners.ts';
+import { NEW_NODE } from '../../broker/metadata/control/broker-control.ts';
+import { supportedFeatures } from '../../broker/metadata/features.ts';
+import { CONTROLLERS, DESCRIBE_CLUSTER, RETRY_MS } from '../../broker/node/cluster-bootstrap.ts';
+import type { NodeClient } from '../../broker/node/peers/node-client.ts';
+import { NodeConnections } from '../../broker/node/peers/node-connections.ts';
 import type { ClientPorts } from '../../client/broker-connection.ts';
 import type { Address } from '../../client/client-config.ts';
 import { throwIfFailed } from '../../client/errors.ts';
-import type { BrokerConfig } from '../../config/broker-config.ts';
-import { ConfigError } from '../../config/config-error.ts';
-import { SECURITY_PROTOCOLS } from '../../config/listeners/listeners.ts';
-import { NEW_NODE } from '../../metadata/control/broker-control.ts';
-import { supportedFeatures } from '../../metadata/features.ts';
-import { hostAndPort } from '../../net/address.ts';
-import { ConnectionError } from '../../net/client-socket.ts';
-import type { Logger } from '../../platform/logging/logger.ts';
-import type { Network } from '../../platform/network/network.ts';
+import { ConfigError } from '../../common/config/config-error.ts';
+import { hostAndPort } from '../../common/net/address.ts';
+import { ConnectionError } from '../../common/net/client-socket.ts';
+import type { Logger } from '../../common/platform/logging/logger.ts';
+import type { Network } from '../../common/platform/network/network.ts';
 import { controllerListener } from './node-settings.ts';
 
 const CONTROLLER_REGISTRATION = [controllerRegistrationRequest, controllerRegistrationResponse] as const;

@@ -2,14 +2,14 @@
 
 import { join } from 'node:path';
 import { sameClusterId } from '../../../protocol/cluster-id.ts';
+import type { BrokerConfig } from '../../broker/config/broker-config.ts';
+import { DirectoryError } from '../../broker/metadata/directories/meta-properties.ts';
 import { type Address, ClientConfigError, parseAddress } from '../../client/client-config.ts';
-import type { BrokerConfig } from '../../config/broker-config.ts';
-import { ConfigError } from '../../config/config-error.ts';
-import { DirectoryError } from '../../metadata/directories/meta-properties.ts';
-import { hostAndPort, isLoopback } from '../../net/address.ts';
-import { ConnectionError } from '../../net/client-socket.ts';
-import type { FileSystem } from '../../platform/files/file-system.ts';
-import { randomUuid } from '../../platform/random.ts';
+import { ConfigError } from '../../common/config/config-error.ts';
+import { hostAndPort, isLoopback } from '../../common/net/address.ts';
+import { ConnectionError } from '../../common/net/client-socket.ts';
+import type { FileSystem } from '../../common/platform/files/file-system.ts';
+import { randomUuid } from '../../common/platform/random.ts';
 import { Controllers, type FoundCluster, type JoinPorts } from './join-cluster.ts';
 import { checkNoForeignContent, checkNoSingleBroker, storedNodes } from './node-directories.ts';
 import {

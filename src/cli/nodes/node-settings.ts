@@ -1,12 +1,12 @@
 /** The settings of each node of `samsa start --brokers N`. Each has its own ports and directories. */
 import { join } from 'node:path';
-import type { BrokerConfig } from '../../config/broker-config.ts';
-import { controllerCount, MOST_NODES } from '../../config/cluster-size.ts';
-import { ConfigError } from '../../config/config-error.ts';
-import { checkControllerProtocol } from '../../config/listeners/listener-config.ts';
-import type { ControllerAddress } from '../../config/quorum-config.ts';
-import { hostAndPort } from '../../net/address.ts';
-import type { VoterEndpoint } from '../../raft/messages.ts';
+import type { BrokerConfig } from '../../broker/config/broker-config.ts';
+import { controllerCount, MOST_NODES } from '../../broker/config/cluster-size.ts';
+import { checkControllerProtocol } from '../../broker/config/listeners/listener-config.ts';
+import type { ControllerAddress } from '../../broker/config/quorum-config.ts';
+import type { VoterEndpoint } from '../../broker/raft/messages.ts';
+import { ConfigError } from '../../common/config/config-error.ts';
+import { hostAndPort } from '../../common/net/address.ts';
 
 /** The ports of each node are at least this much above those of the node before. */
 const LEAST_PORT_STEP = 10;

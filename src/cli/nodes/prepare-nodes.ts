@@ -1,8 +1,8 @@
 /** Everything that `samsa start --brokers N` does before it starts the processes of the nodes. */
-import type { BrokerConfig } from '../../config/broker-config.ts';
-import { replicationFactor } from '../../config/cluster-size.ts';
-import { type ConfigSources, loadBrokerConfig } from '../../config/load-broker-config.ts';
-import { hostAndPort } from '../../net/address.ts';
+import type { BrokerConfig } from '../../broker/config/broker-config.ts';
+import { replicationFactor } from '../../broker/config/cluster-size.ts';
+import { type ConfigSources, loadBrokerConfig } from '../../broker/config/load-broker-config.ts';
+import { hostAndPort } from '../../common/net/address.ts';
 import { findMachine, type MachineOptions, type MachinePorts, machineDefaults } from './machine.ts';
 import { checkNodeDirectories, formatNodes } from './node-directories.ts';
 import { type NodePlan, planNodes } from './node-settings.ts';

@@ -1,11 +1,12 @@
 /** `samsa start --brokers N`: the nodes of this machine, one process each, with one log. */
-import { ConfigError } from '../../config/config-error.ts';
-import { DirectoryError } from '../../metadata/directories/meta-properties.ts';
-import { SystemClock } from '../../platform/clock.ts';
-import { NodeFileSystem } from '../../platform/files/node-file-system.ts';
-import { createPinoLogger, logOutput } from '../../platform/logging/pino-logger.ts';
-import { nodeNetwork } from '../../platform/network/node-network.ts';
-import { systemRandom } from '../../platform/random.ts';
+
+import { DirectoryError } from '../../broker/metadata/directories/meta-properties.ts';
+import { ConfigError } from '../../common/config/config-error.ts';
+import { SystemClock } from '../../common/platform/clock.ts';
+import { NodeFileSystem } from '../../common/platform/files/node-file-system.ts';
+import { createPinoLogger, logOutput } from '../../common/platform/logging/pino-logger.ts';
+import { nodeNetwork } from '../../common/platform/network/node-network.ts';
+import { systemRandom } from '../../common/platform/random.ts';
 import { consoleHint } from '../console-hint.ts';
 import { ExitCode } from '../exit-code.ts';
 import { sentence } from '../sentence.ts';

@@ -1,6 +1,6 @@
 /** Runs a process for each node, restarts a process that dies, and stops all of them together. */
-import type { Clock, Timer } from '../../platform/clock.ts';
-import type { Logger } from '../../platform/logging/logger.ts';
+import type { Clock, Timer } from '../../common/platform/clock.ts';
+import type { Logger } from '../../common/platform/logging/logger.ts';
 import { ExitCode } from '../exit-code.ts';
 
 /** How a process ended: with an exit code or by a signal. */

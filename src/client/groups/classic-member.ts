@@ -3,8 +3,8 @@ import { joinGroupRequest, joinGroupResponse } from '../../../protocol/schema/11
 import { heartbeatRequest, heartbeatResponse } from '../../../protocol/schema/12-heartbeat.ts';
 import { leaveGroupRequest, leaveGroupResponse } from '../../../protocol/schema/13-leave-group.ts';
 import { syncGroupRequest, syncGroupResponse } from '../../../protocol/schema/14-sync-group.ts';
-import { ConnectionError } from '../../net/client-socket.ts';
-import type { Timer } from '../../platform/clock.ts';
+import { ConnectionError } from '../../common/net/client-socket.ts';
+import type { Timer } from '../../common/platform/clock.ts';
 import type { Cluster } from '../cluster.ts';
 import { errorOf, throwIfFailed } from '../errors.ts';
 import type { TopicPartition } from '../offsets.ts';

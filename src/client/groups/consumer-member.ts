@@ -4,8 +4,8 @@ import {
   consumerGroupHeartbeatRequest,
   consumerGroupHeartbeatResponse,
 } from '../../../protocol/schema/68-consumer-group-heartbeat.ts';
-import type { Timer } from '../../platform/clock.ts';
-import { randomUuid } from '../../platform/random.ts';
+import type { Timer } from '../../common/platform/clock.ts';
+import { randomUuid } from '../../common/platform/random.ts';
 import { type Cluster, mayPass } from '../cluster.ts';
 import type { BrokerLink } from '../connection-pool.ts';
 import { throwIfFailed } from '../errors.ts';

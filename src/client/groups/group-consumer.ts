@@ -1,4 +1,4 @@
-import type { Timer } from '../../platform/clock.ts';
+import type { Timer } from '../../common/platform/clock.ts';
 import { type Cluster, mayPass } from '../cluster.ts';
 import { partitionName, type TopicPartition } from '../offsets.ts';
 import { PartitionReader, type PartitionReaderOptions, type ReadBatch } from '../partition-reader.ts';

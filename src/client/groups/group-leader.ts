@@ -1,4 +1,4 @@
-import type { Clock } from '../../platform/clock.ts';
+import type { Clock } from '../../common/platform/clock.ts';
 import { subscriptionsOf, writeAssignment } from './consumer-protocol.ts';
 import { assignRanges } from './range-assignor.ts';
 

@@ -1,9 +1,9 @@
 import type { Decoded, Encodable, Message as MessageTable } from '../../../protocol/schema/table.ts';
-import type { Clock } from '../../platform/clock.ts';
-import type { Network } from '../../platform/network/network.ts';
-import type { Random } from '../../platform/random.ts';
-import type { Scheduler } from '../../platform/scheduler.ts';
-import { type Attributes, type SpanKind, type Tracing, traced } from '../../platform/tracing.ts';
+import type { Scheduler } from '../../common/async/scheduler.ts';
+import type { Clock } from '../../common/platform/clock.ts';
+import type { Network } from '../../common/platform/network/network.ts';
+import type { Random } from '../../common/platform/random.ts';
+import { type Attributes, type SpanKind, type Tracing, traced } from '../../common/platform/tracing.ts';
 import type { Excerpt } from '../broker-connection.ts';
 import { type Address, type ClientConfig, clientConfig } from '../client-config.ts';
 import { Cluster, type ClusterMetadata, type OpenBroker, type TopicMetadata } from '../cluster.ts';

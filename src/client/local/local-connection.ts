@@ -1,5 +1,5 @@
-import type { AnswerTurn, Connection, SecurityProtocol } from '../../net/connection.ts';
-import { queueMicrotask } from '../../platform/microtasks.ts';
+import type { AnswerTurn, Connection, SecurityProtocol } from '../../common/net/connection.ts';
+import { queueMicrotask } from '../../common/platform/microtasks.ts';
 
 /** The identity of a client without a socket, as handlers, ACLs and logs see it. */
 export interface LocalClientIdentity {

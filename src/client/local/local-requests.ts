@@ -2,8 +2,8 @@ import { KafkaError } from '../../../protocol/errors.ts';
 import { decodeResponse, encodeRequest } from '../../../protocol/frames.ts';
 import type { Decoded, Encodable, Message } from '../../../protocol/schema/table.ts';
 import { inMemory } from '../../../protocol/wire/message-part.ts';
-import type { FrameHandler } from '../../net/connection.ts';
-import { unlessAborted } from '../unless-aborted.ts';
+import { unlessAborted } from '../../common/async/unless-aborted.ts';
+import type { FrameHandler } from '../../common/net/connection.ts';
 import { type LocalClientIdentity, LocalConnection, LocalTurn } from './local-connection.ts';
 
 export interface LocalRequestsOptions {

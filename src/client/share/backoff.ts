@@ -1,4 +1,4 @@
-import type { Clock } from '../../platform/clock.ts';
+import type { Clock } from '../../common/platform/clock.ts';
 import { TROUBLE_AFTER_MS } from '../cluster.ts';
 
 const FIRST_PAUSE_MS = 25;

@@ -1,5 +1,5 @@
 import { KafkaError } from '../../../protocol/errors.ts';
-import type { Clock, Timer } from '../../platform/clock.ts';
+import type { Clock, Timer } from '../../common/platform/clock.ts';
 import type { TopicPartition } from '../cluster.ts';
 import type { ConsumedMessage } from '../messages.ts';
 

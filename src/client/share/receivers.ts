@@ -1,5 +1,5 @@
 /** The calls of `ShareConsumer.receive` that wait for messages. */
-import type { Clock } from '../../platform/clock.ts';
+import type { Clock } from '../../common/platform/clock.ts';
 import type { Delivery } from './lock.ts';
 
 /**

@@ -1,6 +1,6 @@
 import { KafkaError } from '../../../protocol/errors.ts';
 import { loadDecompressors } from '../../../protocol/records/compression.ts';
-import type { Clock, Timer } from '../../platform/clock.ts';
+import type { Clock, Timer } from '../../common/platform/clock.ts';
 import type { Cluster } from '../cluster.ts';
 import { Backoff } from './backoff.ts';
 import { type PlannedFetch, planFetches, type Source } from './fetch-plan.ts';

@@ -3,9 +3,9 @@ import {
   shareGroupHeartbeatRequest,
   shareGroupHeartbeatResponse,
 } from '../../../protocol/schema/76-share-group-heartbeat.ts';
-import { ConnectionError } from '../../net/client-socket.ts';
-import type { Timer } from '../../platform/clock.ts';
-import { randomUuid } from '../../platform/random.ts';
+import { ConnectionError } from '../../common/net/client-socket.ts';
+import type { Timer } from '../../common/platform/clock.ts';
+import { randomUuid } from '../../common/platform/random.ts';
 import { isCertificateError } from '../advice.ts';
 import { type Cluster, mayPass } from '../cluster.ts';
 import { errorOf } from '../errors.ts';

@@ -2,7 +2,7 @@ import { isRetriable, KafkaError, toKafkaError } from '../../../protocol/errors.
 import { shareFetchRequest, shareFetchResponse } from '../../../protocol/schema/78-share-fetch.ts';
 import { shareAcknowledgeRequest, shareAcknowledgeResponse } from '../../../protocol/schema/79-share-acknowledge.ts';
 import type { Decoded } from '../../../protocol/schema/table.ts';
-import { ConnectionError } from '../../net/client-socket.ts';
+import { ConnectionError } from '../../common/net/client-socket.ts';
 import type { Cluster } from '../cluster.ts';
 import type { BrokerLink } from '../connection-pool.ts';
 import { errorOf, requestError, throwIfFailed } from '../errors.ts';

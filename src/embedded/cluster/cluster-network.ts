@@ -2,9 +2,15 @@
  * The network of a cluster in one process. Brokers reach each other on simulated links, which can be cut. Their ports for
  * clients are real ones of this machine, and what arrives there travels on the same links.
  */
-import type { ConnectOptions, ListeningPort, ListenOptions, Network, Socket } from '../../platform/network/network.ts';
-import { nodeNetwork } from '../../platform/network/node-network.ts';
-import type { SimulatedHost, SimulatedNetwork } from '../../platform/simulation/simulated-network.ts';
+import type {
+  ConnectOptions,
+  ListeningPort,
+  ListenOptions,
+  Network,
+  Socket,
+} from '../../common/platform/network/network.ts';
+import { nodeNetwork } from '../../common/platform/network/node-network.ts';
+import type { SimulatedHost, SimulatedNetwork } from '../../common/platform/simulation/simulated-network.ts';
 
 /** The simulated host of all real clients. */
 export const CLIENTS = 'clients';

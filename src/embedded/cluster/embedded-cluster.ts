@@ -1,12 +1,12 @@
+import type { MetadataImage } from '../../broker/metadata/image/image.ts';
 import { clientConfig, parseAddress } from '../../client/client-config.ts';
 import { Cluster } from '../../client/cluster.ts';
 import type { BrokerLink } from '../../client/connection-pool.ts';
 import type { NewTopic } from '../../client/topics.ts';
-import { refuseUnknown } from '../../collections/refuse-unknown.ts';
-import type { MetadataImage } from '../../metadata/image/image.ts';
-import { ConnectionError } from '../../net/client-socket.ts';
-import type { Clock } from '../../platform/clock.ts';
-import { systemRandom } from '../../platform/random.ts';
+import { refuseUnknown } from '../../common/collections/refuse-unknown.ts';
+import { ConnectionError } from '../../common/net/client-socket.ts';
+import type { Clock } from '../../common/platform/clock.ts';
+import { systemRandom } from '../../common/platform/random.ts';
 import { EmbeddedClient } from '../embedded-client.ts';
 import { Lifetime } from '../lifetime.ts';
 import type { EmbeddedLink } from '../link.ts';

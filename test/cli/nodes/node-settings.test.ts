@@ -1,14 +1,14 @@
 import { expect, test } from 'vitest';
+import type { BrokerConfig } from '../../../src/broker/config/broker-config.ts';
+import { loadBrokerConfig } from '../../../src/broker/config/load-broker-config.ts';
+import { formatDirectories } from '../../../src/broker/metadata/directories/format.ts';
+import { readMetaProperties } from '../../../src/broker/metadata/directories/meta-properties.ts';
+import { NEW_CLUSTER_VERSION } from '../../../src/broker/metadata/releases.ts';
 import { checkForNodes, checkNodeDirectories, formatNodes } from '../../../src/cli/nodes/node-directories.ts';
 import { planNodes } from '../../../src/cli/nodes/node-settings.ts';
-import type { BrokerConfig } from '../../../src/config/broker-config.ts';
-import { loadBrokerConfig } from '../../../src/config/load-broker-config.ts';
-import { formatDirectories } from '../../../src/metadata/directories/format.ts';
-import { readMetaProperties } from '../../../src/metadata/directories/meta-properties.ts';
-import { NEW_CLUSTER_VERSION } from '../../../src/metadata/releases.ts';
-import { SystemClock } from '../../../src/platform/clock.ts';
-import { MemoryFileSystem } from '../../../src/platform/files/memory-file-system.ts';
-import { systemRandom } from '../../../src/platform/random.ts';
+import { SystemClock } from '../../../src/common/platform/clock.ts';
+import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
+import { systemRandom } from '../../../src/common/platform/random.ts';
 
 function configOf(...set: readonly string[]): BrokerConfig {
   return loadBrokerConfig({ set: ['log.dirs=/data', ...set] }).config;

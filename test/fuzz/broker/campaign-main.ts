@@ -5,7 +5,7 @@
 import { once } from 'node:events';
 import { parseArgs } from 'node:util';
 import { isMainThread, Worker, workerData } from 'node:worker_threads';
-import { seededRandom } from '../../../src/platform/random.ts';
+import { seededRandom } from '../../../src/common/platform/random.ts';
 import { FuzzRandom, inTime } from '../support.ts';
 import { BrokerProcess, MEMORY_LIMIT_MIB } from './broker-process.ts';
 import { type Health, runHealthyClient } from './healthy-client.ts';

@@ -3,7 +3,7 @@ import { errorName } from '../../../protocol/errors.ts';
 import { decodeResponse, encodeRequest } from '../../../protocol/frames.ts';
 import { apis } from '../../../protocol/schema/requests.ts';
 import { type Message, versionRange } from '../../../protocol/schema/table.ts';
-import { framed } from '../../net/framed.ts';
+import { framed } from '../../broker/network/framed.ts';
 import * as api from '../../support/apis.ts';
 import type { RawClient } from '../../support/raw-client.ts';
 import { compressedBatch, damagedBatch, validBatch } from '../batches.ts';

@@ -2,7 +2,7 @@
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import type { Cluster } from '../../../src/client/cluster.ts';
 import type { TopicPartition } from '../../../src/client/offsets.ts';
-import { ConnectionError } from '../../../src/net/client-socket.ts';
+import { ConnectionError } from '../../../src/common/net/client-socket.ts';
 import * as api from '../../support/apis.ts';
 import type { TroubledCluster } from './troubled-cluster.ts';
 

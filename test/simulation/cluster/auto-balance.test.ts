@@ -1,11 +1,11 @@
 /** `samsa.auto.balance`, and moves that meet trouble. `npm run test:simulation -- balancing --seeds 100` checks more histories. */
 
 import { expect, test } from 'vitest';
-import { balanceCluster, type RunEvent } from '../../../src/client/admin/balance.ts';
-import { stopMoves } from '../../../src/client/admin/moves.ts';
-import { removeNode } from '../../../src/client/admin/nodes/removal.ts';
-import { planReplacement, replaceNode } from '../../../src/client/admin/nodes/replacement.ts';
-import { MemoryFileSystem } from '../../../src/platform/files/memory-file-system.ts';
+import { balanceCluster, type RunEvent } from '../../../src/admin/balance.ts';
+import { stopMoves } from '../../../src/admin/moves.ts';
+import { removeNode } from '../../../src/admin/nodes/removal.ts';
+import { planReplacement, replaceNode } from '../../../src/admin/nodes/replacement.ts';
+import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
 import { reassign } from '../../support/reassign.ts';
 import { forSeeds, overSeeds } from '../seeds.ts';
 import {

@@ -3,8 +3,8 @@
  * producer begins another one. Then the first marker arrives, and must not end that one.
  */
 import { LATEST, listOffsets, partitionName } from '../../../src/client/offsets.ts';
-import { partitionForKey } from '../../../src/collections/java-hash.ts';
-import { Violation } from '../../raft/simulation/safety.ts';
+import { partitionForKey } from '../../../src/common/collections/java-hash.ts';
+import { Violation } from '../../broker/raft/simulation/safety.ts';
 import * as api from '../../support/apis.ts';
 import { BrokerCluster, imageOf, SOON_MS } from '../broker-cluster.ts';
 import { TransactionalProducer } from '../transactions/transactional-producer.ts';

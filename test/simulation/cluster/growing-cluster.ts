@@ -1,22 +1,22 @@
 /** A cluster with `samsa.auto.balance` on simulated machines, which join and leave while a producer writes. */
 // Brokers load these when they need them. Virtual time would not wait for the files.
-import '../../../src/broker/requests/sasl-listener.ts';
-import '../../../src/broker/balancing/auto-balancer.ts';
-import { Broker } from '../../../src/broker/broker.ts';
-import { ControllerNode } from '../../../src/broker/controller-node.ts';
+import '../../../src/broker/node/requests/sasl-listener.ts';
+import '../../../src/broker/node/balancing/auto-balancer.ts';
+import { clusterHealth } from '../../../src/admin/health/cluster-health.ts';
+import { loadBrokerConfig } from '../../../src/broker/config/load-broker-config.ts';
+import { isReassigning } from '../../../src/broker/metadata/control/reassignment.ts';
+import type { MetadataImage, PartitionRegistration } from '../../../src/broker/metadata/image/image.ts';
+import { Broker } from '../../../src/broker/node/broker.ts';
+import { ControllerNode } from '../../../src/broker/node/controller-node.ts';
 import { clientConfig } from '../../../src/client/client-config.ts';
 import { Cluster } from '../../../src/client/cluster.ts';
 import { alterConfigs, ConfigOperation, ConfigResourceType } from '../../../src/client/configs.ts';
-import { clusterHealth } from '../../../src/client/health/cluster-health.ts';
 import { LATEST, listOffsets, partitionName } from '../../../src/client/offsets.ts';
 import { PartitionReader } from '../../../src/client/partition-reader.ts';
 import { Producer } from '../../../src/client/producer.ts';
-import { loadBrokerConfig } from '../../../src/config/load-broker-config.ts';
-import { isReassigning } from '../../../src/metadata/control/reassignment.ts';
-import type { MetadataImage, PartitionRegistration } from '../../../src/metadata/image/image.ts';
-import type { SimulatedMachine } from '../../../src/platform/simulation/simulated-machine.ts';
-import { InlineExecutor } from '../../../src/platform/workers/executor.ts';
-import { Violation } from '../../raft/simulation/safety.ts';
+import type { SimulatedMachine } from '../../../src/common/platform/simulation/simulated-machine.ts';
+import { InlineExecutor } from '../../../src/common/platform/workers/executor.ts';
+import { Violation } from '../../broker/raft/simulation/safety.ts';
 import * as api from '../../support/apis.ts';
 import { linesLogger } from '../../support/lines-logger.ts';
 import { CLIENT } from '../broker-cluster.ts';

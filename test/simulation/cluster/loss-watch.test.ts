@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import { LATEST, listOffsets } from '../../../src/client/offsets.ts';
 import { Producer } from '../../../src/client/producer.ts';
-import { MemoryFileSystem } from '../../../src/platform/files/memory-file-system.ts';
+import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
 import { imageOf, LOG_DIR, SOON_MS } from '../broker-cluster.ts';
 import { intactBatches } from './replica-watch.ts';
 import { bootPrepared, incomplete } from './run-cluster.ts';

@@ -3,10 +3,10 @@
  * complete replica and elected the last known leader (KIP-966), which had lost these very records in a power failure.
  */
 import { type BatchView, records } from '../../../protocol/records/batch.ts';
-import { decodeRecord } from '../../../src/metadata/image/records.ts';
-import type { SimulatedMachine } from '../../../src/platform/simulation/simulated-machine.ts';
-import type { Partition } from '../../../src/replication/partition.ts';
-import { Violation } from '../../raft/simulation/safety.ts';
+import { decodeRecord } from '../../../src/broker/metadata/image/records.ts';
+import type { Partition } from '../../../src/broker/replication/partition.ts';
+import type { SimulatedMachine } from '../../../src/common/platform/simulation/simulated-machine.ts';
+import { Violation } from '../../broker/raft/simulation/safety.ts';
 import { LOG_DIR, type Node } from '../broker-cluster.ts';
 import type { LostRecord } from '../transactions/history.ts';
 import { intactBatches } from './replica-watch.ts';

@@ -4,7 +4,7 @@ import { GroupConsumer } from '../../../src/client/groups/group-consumer.ts';
 import { partitionName, type TopicPartition } from '../../../src/client/offsets.ts';
 import { PartitionReader } from '../../../src/client/partition-reader.ts';
 import { Producer } from '../../../src/client/producer.ts';
-import { ConnectionError } from '../../../src/net/client-socket.ts';
+import { ConnectionError } from '../../../src/common/net/client-socket.ts';
 import { CLIENT } from '../broker-cluster.ts';
 import type { Read } from '../transactions/history.ts';
 import type { Recorder } from '../transactions/recorder.ts';

@@ -1,11 +1,11 @@
 /** Mistakes that a cluster could have. Each replaces a method of the brokers, and the simulation must find it. */
 import { KafkaError } from '../../../protocol/errors.ts';
-import { ProducerState } from '../../../src/log/appends/producer-state.ts';
-import { Log } from '../../../src/log/log.ts';
-import { Follower } from '../../../src/replication/follower.ts';
-import { FollowerProgress } from '../../../src/replication/follower-progress.ts';
-import { Leader } from '../../../src/replication/leader.ts';
-import { Partition } from '../../../src/replication/partition.ts';
+import { ProducerState } from '../../../src/broker/log/appends/producer-state.ts';
+import { Log } from '../../../src/broker/log/log.ts';
+import { Follower } from '../../../src/broker/replication/follower.ts';
+import { FollowerProgress } from '../../../src/broker/replication/follower-progress.ts';
+import { Leader } from '../../../src/broker/replication/leader.ts';
+import { Partition } from '../../../src/broker/replication/partition.ts';
 import { type PlantedBugs, replace } from '../planted-bug.ts';
 import { runFencedCoordinator } from './fenced-coordinator.ts';
 import { runCluster } from './run-cluster.ts';

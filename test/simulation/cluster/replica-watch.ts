@@ -2,9 +2,9 @@
 import { basename } from 'node:path';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { type BatchView, batches } from '../../../protocol/records/batch.ts';
-import type { MemoryFileSystem } from '../../../src/platform/files/memory-file-system.ts';
-import type { Partition } from '../../../src/replication/partition.ts';
-import { Violation } from '../../raft/simulation/safety.ts';
+import type { Partition } from '../../../src/broker/replication/partition.ts';
+import type { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
+import { Violation } from '../../broker/raft/simulation/safety.ts';
 import { imageOf, LOG_DIR, type Node } from '../broker-cluster.ts';
 
 export class ReplicaWatch {

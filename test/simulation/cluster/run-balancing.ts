@@ -1,6 +1,6 @@
 /** The history of a cluster that balances itself: brokers join, a node crashes during the moves, and one is lost for good. */
-import { ClusterHistory } from '../../../src/broker/balancing/cluster-history.ts';
-import { Violation } from '../../raft/simulation/safety.ts';
+import { ClusterHistory } from '../../../src/broker/node/balancing/cluster-history.ts';
+import { Violation } from '../../broker/raft/simulation/safety.ts';
 import { type PlantedBugs, replace } from '../planted-bug.ts';
 import { Timeout } from '../world.ts';
 import { PATIENCE_MS, threeNodes } from './growing-cluster.ts';

@@ -4,6 +4,7 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import { KafkaError } from '../../../protocol/errors.ts';
+import type { MetadataImage } from '../../../src/broker/metadata/image/image.ts';
 import { alterConfigs, ConfigOperation, ConfigResourceType } from '../../../src/client/configs.ts';
 import {
   type Isolation,
@@ -13,9 +14,8 @@ import {
   type TopicPartition,
 } from '../../../src/client/offsets.ts';
 import { PartitionReader } from '../../../src/client/partition-reader.ts';
-import type { MetadataImage } from '../../../src/metadata/image/image.ts';
-import type { MemoryFileSystem } from '../../../src/platform/files/memory-file-system.ts';
-import { Violation } from '../../raft/simulation/safety.ts';
+import type { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
+import { Violation } from '../../broker/raft/simulation/safety.ts';
 import { BrokerCluster, imageOf, type Node } from '../broker-cluster.ts';
 import { changesOf, deduplicatedWrites, faultsOf, throwIfAny, within } from '../transactions/check-history.ts';
 import type { LostRecord, Outcome, Read } from '../transactions/history.ts';

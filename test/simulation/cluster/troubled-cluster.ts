@@ -2,8 +2,9 @@
  * A cluster in which much goes wrong, several things at once. No fault depends on the state of the partitions: the checker
  * decides whether a loss was unavoidable (ADR 0067).
  */
-import type { SimulatedMachine } from '../../../src/platform/simulation/simulated-machine.ts';
-import type { Partition } from '../../../src/replication/partition.ts';
+
+import type { Partition } from '../../../src/broker/replication/partition.ts';
+import type { SimulatedMachine } from '../../../src/common/platform/simulation/simulated-machine.ts';
 import { BrokerCluster, type Node } from '../broker-cluster.ts';
 import { LossWatch } from './loss-watch.ts';
 import { ReplicaWatch } from './replica-watch.ts';

@@ -1,6 +1,6 @@
 /** Translates excused losses of partitions into what a share group may get wrong because of them. */
 import { records } from '../../../protocol/records/batch.ts';
-import { shareRecordSerde } from '../../../src/coordinator/share/share-records.ts';
+import { shareRecordSerde } from '../../../src/broker/coordinator/share/share-records.ts';
 import type { TroubledCluster } from '../cluster/troubled-cluster.ts';
 import type { Excuses } from './history.ts';
 import { TOPIC } from './worker.ts';

@@ -1,5 +1,5 @@
 /** What the workers of a share group saw, and the promises that it must keep. */
-import { Violation } from '../../raft/simulation/safety.ts';
+import { Violation } from '../../broker/raft/simulation/safety.ts';
 
 /** A record in the hands of a worker. Times are those at the worker. */
 export interface Hold {

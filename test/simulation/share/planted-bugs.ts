@@ -1,6 +1,6 @@
 /** Mistakes that share partitions could have. The simulation must find each. */
-import { ClusterPersister } from '../../../src/coordinator/share/cluster-persister.ts';
-import { SharePartition } from '../../../src/share/share-partition.ts';
+import { ClusterPersister } from '../../../src/broker/coordinator/share/cluster-persister.ts';
+import { SharePartition } from '../../../src/broker/share/share-partition.ts';
 import { type PlantedBugs, replace } from '../planted-bug.ts';
 import { runShareGroup } from './run-share-group.ts';
 

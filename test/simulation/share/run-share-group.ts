@@ -8,8 +8,8 @@ import { alterConfigs, ConfigOperation, ConfigResourceType } from '../../../src/
 import { throwIfFailed } from '../../../src/client/errors.ts';
 import { Fetcher } from '../../../src/client/fetch.ts';
 import { Producer } from '../../../src/client/producer.ts';
-import type { MemoryFileSystem } from '../../../src/platform/files/memory-file-system.ts';
-import { Violation } from '../../raft/simulation/safety.ts';
+import type { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
+import { Violation } from '../../broker/raft/simulation/safety.ts';
 import * as api from '../../support/apis.ts';
 import { INITIALIZE_STATE, READ_SUMMARY } from '../../support/share-member.ts';
 import { BrokerCluster } from '../broker-cluster.ts';

@@ -1,7 +1,7 @@
 /** A worker of a share group that accepts, releases, rejects, renews and forgets records, and dies, at random. */
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import type { Cluster } from '../../../src/client/cluster.ts';
-import { ConnectionError } from '../../../src/net/client-socket.ts';
+import { ConnectionError } from '../../../src/common/net/client-socket.ts';
 import {
   ACCEPT,
   type Ack,

@@ -2,9 +2,9 @@
 import { describe, expect, it } from 'vitest';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
+import { tierFindings } from '../../../src/admin/tiers.ts';
+import type { StoreFaults } from '../../../src/broker/tier/stores/simulated-store.ts';
 import { EARLIEST } from '../../../src/client/offsets.ts';
-import { tierFindings } from '../../../src/client/tiers.ts';
-import type { StoreFaults } from '../../../src/tier/stores/simulated-store.ts';
 import * as api from '../../support/apis.ts';
 import { MINUTE_MS, TIER_SETTINGS, TieredCluster, TOPIC } from './tiered-cluster.ts';
 

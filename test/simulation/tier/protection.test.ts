@@ -5,7 +5,7 @@ import { ErrorCode } from '../../../protocol/errors.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import { createPartitionsRequest, createPartitionsResponse } from '../../../protocol/schema/37-create-partitions.ts';
 import { alterConfigs, ConfigOperation, ConfigResourceType } from '../../../src/client/configs.ts';
-import type { SimulatedMachine } from '../../../src/platform/simulation/simulated-machine.ts';
+import type { SimulatedMachine } from '../../../src/common/platform/simulation/simulated-machine.ts';
 import * as api from '../../support/apis.ts';
 import { reassign } from '../../support/reassign.ts';
 import { MINUTE_MS, TieredCluster, TOPIC } from './tiered-cluster.ts';

@@ -5,7 +5,7 @@ import { ErrorCode } from '../../../protocol/errors.ts';
 import { Cluster } from '../../../src/client/cluster.ts';
 import { Fetcher } from '../../../src/client/fetch.ts';
 import { EARLIEST } from '../../../src/client/offsets.ts';
-import { ConnectionError } from '../../../src/net/client-socket.ts';
+import { ConnectionError } from '../../../src/common/net/client-socket.ts';
 import * as api from '../../support/apis.ts';
 import { reassign } from '../../support/reassign.ts';
 import { MINUTE_MS, TieredCluster, TOPIC } from './tiered-cluster.ts';

@@ -1,7 +1,7 @@
 /** When segments are copied, and when they leave the disk and the store. A segment has four records and 1,080 bytes. */
 import { expect, it } from 'vitest';
 import { ErrorCode } from '../../../protocol/errors.ts';
-import { deleteRecords } from '../../../src/client/admin/partitions.ts';
+import { deleteRecords } from '../../../src/admin/partitions.ts';
 import { EARLIEST } from '../../../src/client/offsets.ts';
 import { MINUTE_MS, TieredCluster, TOPIC } from './tiered-cluster.ts';
 

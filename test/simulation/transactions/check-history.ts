@@ -1,5 +1,5 @@
 /** Checks the promises of transactions in a history, in the style of Jepsen's workload for Kafka. */
-import { Violation } from '../../raft/simulation/safety.ts';
+import { Violation } from '../../broker/raft/simulation/safety.ts';
 import type { History, LostRecord, Read, Transaction, Write } from './history.ts';
 
 interface Written {

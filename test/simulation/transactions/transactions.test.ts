@@ -4,11 +4,11 @@
  */
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { KafkaError } from '../../../protocol/errors.ts';
-import { TransactionCoordinator } from '../../../src/coordinator/transaction/transaction-coordinator.ts';
-import { TransactionShard } from '../../../src/coordinator/transaction/transaction-shard.ts';
-import { writeTxnMarkers } from '../../../src/handlers/27-write-txn-markers.ts';
-import { ProducerState } from '../../../src/log/appends/producer-state.ts';
-import { TransactionVerifier } from '../../../src/replication/transactions/transaction-verifier.ts';
+import { TransactionCoordinator } from '../../../src/broker/coordinator/transaction/transaction-coordinator.ts';
+import { TransactionShard } from '../../../src/broker/coordinator/transaction/transaction-shard.ts';
+import { writeTxnMarkers } from '../../../src/broker/handlers/27-write-txn-markers.ts';
+import { ProducerState } from '../../../src/broker/log/appends/producer-state.ts';
+import { TransactionVerifier } from '../../../src/broker/replication/transactions/transaction-verifier.ts';
 import { seeds } from '../../support/long.ts';
 import { findViolation, forSeeds, overSeeds } from '../seeds.ts';
 import { runTransactions, runTransactionsOnThree } from './run-transactions.ts';

@@ -1,0 +1,39 @@
+# An image of a Samsa broker: the single file and the C library, without a shell (docs/docker.md).
+#   docker build -t samsa -f deploy/Dockerfile .
+#   docker run -p 127.0.0.1:9092:9092 -p 127.0.0.1:8082:8082 -v samsa:/var/lib/samsa -e KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://localhost:9092 samsa
+# With `--target with-shell`, the same on Debian, for Compose files with scripts.
+FROM node:24-trixie-slim AS build
+WORKDIR /src
+COPY . .
+RUN node scripts/release.mjs image-root
+
+# `npm run release -- image` puts files that it has built already in the place of this stage.
+FROM scratch AS root
+COPY --from=build /src/release/image-root/ /
+
+FROM debian:trixie-slim AS with-shell
+COPY --from=root /samsa/ /
+# From here on as below.
+LABEL org.opencontainers.image.title=Samsa org.opencontainers.image.licenses=Apache-2.0
+ENV PATH=/usr/local/bin:/usr/bin:/bin SAMSA_CACHE_DIR=/usr/local/lib/samsa
+USER 1000:0
+WORKDIR /var/lib/samsa
+VOLUME /var/lib/samsa
+EXPOSE 9092 8082
+HEALTHCHECK --interval=10s --timeout=10s --start-period=5m CMD ["samsa-ready"]
+ENTRYPOINT ["/usr/local/bin/samsa-entrypoint"]
+CMD ["start"]
+
+FROM scratch
+COPY --from=root /system/ /
+COPY --from=root /samsa/ /
+LABEL org.opencontainers.image.title=Samsa org.opencontainers.image.licenses=Apache-2.0
+ENV PATH=/usr/local/bin:/usr/bin:/bin SAMSA_CACHE_DIR=/usr/local/lib/samsa
+# The user of the images of Apache Kafka and Confluent, and the group of Bitnami's and of OpenShift, so that their volumes stay usable.
+USER 1000:0
+WORKDIR /var/lib/samsa
+VOLUME /var/lib/samsa
+EXPOSE 9092 8082
+HEALTHCHECK --interval=10s --timeout=10s --start-period=5m CMD ["samsa-ready"]
+ENTRYPOINT ["/usr/local/bin/samsa-entrypoint"]
+CMD ["start"]

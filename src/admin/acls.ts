@@ -1,0 +1,35 @@
+/** Lists, adds and removes ACLs. Numbers are Kafka's codes. */
+import { describeAclsRequest, describeAclsResponse } from '../../protocol/schema/29-describe-acls.ts';
+import { createAclsRequest, createAclsResponse } from '../../protocol/schema/30-create-acls.ts';
+import { deleteAclsRequest, deleteAclsResponse } from '../../protocol/schema/31-delete-acls.ts';
+import type { Decoded } from '../../protocol/schema/table.ts';
+import type { Cluster } from '../client/cluster.ts';
+import { throwIfFailed } from '../client/errors.ts';
+
+const DESCRIBE_ACLS = [describeAclsRequest, describeAclsResponse] as const;
+const CREATE_ACLS = [createAclsRequest, createAclsResponse] as const;
+const DELETE_ACLS = [deleteAclsRequest, deleteAclsResponse] as const;
+
+type Filter = Decoded<typeof describeAclsRequest>;
+type Creation = Decoded<typeof createAclsRequest>['creations'][number];
+
+/** Rejects with SECURITY_DISABLED if the broker has no authorizer, as the other functions do. */
+export async function describeAcls(cluster: Cluster, filter: Filter) {
+  const answer = await (await cluster.any()).send(DESCRIBE_ACLS, filter);
+  throwIfFailed(answer, 'ACLs');
+  return answer.resources.flatMap(({ acls, ...resource }) => acls.map((acl) => ({ ...resource, ...acl })));
+}
+
+export async function createAcls(cluster: Cluster, creations: readonly Creation[]): Promise<void> {
+  const { results } = await (await cluster.any()).send(CREATE_ACLS, { creations });
+  for (const result of results) throwIfFailed(result, 'the ACL');
+}
+
+/** Returns the ACLs that were removed. */
+export async function deleteAcls(cluster: Cluster, filters: readonly Filter[]) {
+  const { filterResults } = await (await cluster.any()).send(DELETE_ACLS, { filters });
+  for (const result of filterResults) throwIfFailed(result, 'ACLs');
+  const removed = filterResults.flatMap(({ matchingAcls }) => matchingAcls);
+  for (const acl of removed) throwIfFailed(acl, 'the ACL');
+  return removed;
+}

@@ -1,0 +1,114 @@
+/** Moves that an operator has chosen: checks and starts them, shows their progress, and cancels them. */
+import { KafkaError } from '../../protocol/errors.ts';
+import type { Cluster, TopicPartition } from '../client/cluster.ts';
+import { partitionName } from '../client/offsets.ts';
+import { awaitEarlierMoves, type RunOptions, runMoves } from './balance.ts';
+import { sizesIn } from './health/cluster-health.ts';
+import { askForLogDirs } from './health/log-dir-health.ts';
+import { readLayout } from './layout.ts';
+import { type LogDirMove, planLogDirMoves, requestLogDirs } from './log-dir-moves.ts';
+import { removeMoveThrottles } from './move-throttle.ts';
+import { cancelMoves, type Transfer } from './moves.ts';
+import { listReassignments } from './replicas.ts';
+import { matchPartitions, type PartitionChoice } from './topic-patterns.ts';
+
+/** How long a list of moves waits for the sizes of a broker. */
+const PATIENCE_MS = 2_000;
+
+/** An entry of the file that `kafka-reassign-partitions` reads. */
+export interface Assignment extends TopicPartition {
+  /** The first is to lead. */
+  readonly replicas: readonly number[];
+  /** For each replica a path, or `any`. */
+  readonly log_dirs?: readonly string[] | undefined;
+}
+
+export interface ChosenMoves {
+  /** Without the partitions that already have their replicas. */
+  readonly moves: Transfer[];
+  readonly logDirs: LogDirMove[];
+}
+
+/** Checks all assignments, so that none begins if one is wrong. Rejects with the error that the controller would answer. */
+export async function planChosenMoves(cluster: Cluster, assignments: readonly Assignment[]): Promise<ChosenMoves> {
+  const { brokers, partitions } = await readLayout(cluster);
+  const present = new Map(partitions.map((each) => [partitionName(each), each]));
+  const seen = new Set<string>();
+  const moves = assignments.flatMap(({ topic, partition, replicas: to }): Transfer[] => {
+    const name = partitionName({ topic, partition });
+    const invalid = (why: string) => new KafkaError('INVALID_REPLICA_ASSIGNMENT', `${name} cannot move: ${why}`);
+    const now = present.get(name);
+    if (now === undefined) throw new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `there is no partition ${name}`);
+    if (seen.has(name)) throw invalid('it is named twice');
+    seen.add(name);
+    if (to.length === 0 || new Set(to).size < to.length) throw invalid('it needs one or more different brokers');
+    const from = now.replicas;
+    if (to.join() === from.join()) return [];
+    const added = to.filter((id) => !from.includes(id));
+    const absent = added.find((id) => !brokers.some((broker) => broker.id === id && broker.state === 'up'));
+    if (absent !== undefined) throw invalid(`the cluster has no live broker ${absent}`);
+    if (now.leader < 0) throw invalid('it has no leader');
+    if (added.length === 0 && !to.some((id) => now.isr.includes(id)))
+      throw invalid('none of these replicas is in sync');
+    return [{ topic, partition, from, to, bytes: now.bytes * added.length }];
+  });
+  return { moves, logDirs: await planLogDirMoves(cluster, assignments) };
+}
+
+/**
+ * Waits for earlier moves of these partitions, and then carries the assignments out as `carryOut` does. Moves between the log directories of a
+ * broker continue in the background.
+ */
+export async function runChosenMoves(
+  cluster: Cluster,
+  assignments: readonly Assignment[],
+  options: RunOptions,
+): Promise<void> {
+  const names = new Set(assignments.map(partitionName));
+  const hasWaited = await awaitEarlierMoves(cluster, options, (each) => names.has(partitionName(each)));
+  const { moves, logDirs } = await planChosenMoves(cluster, assignments);
+  await requestLogDirs(cluster, logDirs, 'may be missing');
+  // Earlier moves may be those of a killed command, which has left its throttles.
+  if (moves.length > 0 || hasWaited) await runMoves(cluster, moves, { ...options, mayResize: true });
+  await requestLogDirs(cluster, logDirs, 'exist');
+}
+
+/**
+ * The moves in progress, sorted. `bytes` is what the new replicas need together, and `copied` what they have. Both are null
+ * if the leader does not tell its size.
+ */
+export async function describeMoves(cluster: Cluster) {
+  const ongoing = await cluster.retrying(() => listReassignments(cluster));
+  if (ongoing.length === 0) return [];
+  const { brokers } = await cluster.metadata([...new Set(ongoing.map(({ topic }) => topic))]);
+  const leaders = await cluster.leadersOf(ongoing);
+  const live = new Set(brokers.map(({ nodeId }) => nodeId));
+  const { logDirs } = await askForLogDirs(cluster, live, { patienceMs: PATIENCE_MS, withSizes: true });
+  const sizes = new Map([...logDirs].map(([id, dirs]) => [id, sizesIn(dirs)]));
+  const described = ongoing.map(({ topic, partition, origin: from, target: to }, at) => {
+    const sizeOn = (id: number | undefined) => sizes.get(id ?? -1)?.get(partitionName({ topic, partition }));
+    const whole = sizeOn(leaders[at]);
+    if (whole === undefined) return { topic, partition, from, to, bytes: null, copied: null };
+    const added = to.filter((id) => !from.includes(id));
+    const copied = added.reduce((sum, id) => sum + Math.min(whole, sizeOn(id) ?? 0), 0);
+    return { topic, partition, from, to, bytes: whole * added.length, copied };
+  });
+  return described.sort((a, b) => (a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1));
+}
+
+/**
+ * Gives the chosen partitions their earlier replicas back, and removes the throttles that no move needs. Returns the cancelled
+ * `moves`, and the moves that `cancelMoves` has `spared`.
+ */
+export async function cancelChosenMoves(cluster: Cluster, choice: PartitionChoice, dryRun: boolean) {
+  const names = new Set((await matchPartitions(cluster, choice)).map(partitionName));
+  const isChosen = (each: TopicPartition): boolean => names.has(partitionName(each));
+  const chosen = (await describeMoves(cluster)).filter(isChosen);
+  const cancelled = new Set((await cancelMoves(cluster, isChosen, dryRun)).map(partitionName));
+  if (!dryRun && cancelled.size > 0) await cluster.retrying(() => removeMoveThrottles(cluster));
+  const ongoing = new Set((await cluster.retrying(() => listReassignments(cluster))).map(partitionName));
+  return {
+    moves: chosen.filter((move) => cancelled.has(partitionName(move))),
+    spared: chosen.filter((move) => !cancelled.has(partitionName(move)) && ongoing.has(partitionName(move))),
+  };
+}

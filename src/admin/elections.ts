@@ -1,0 +1,49 @@
+/** Finds the partitions that need an election, and elects their leaders. */
+import type { Cluster, TopicPartition } from '../client/cluster.ts';
+import { partitionName } from '../client/offsets.ts';
+import { electLeaders } from './partitions.ts';
+import { type ChosenPartition, matchPartitions, type PartitionChoice } from './topic-patterns.ts';
+
+export type ElectionKind = Parameters<typeof electLeaders>[1];
+
+export interface Election extends TopicPartition {
+  /** The leader before; null if there is none. */
+  readonly from: number | null;
+  /** The replica that is expected to win; null if none can. In an unclean election the controller may choose another. */
+  readonly to: number | null;
+  /** Why the partition gets no new leader; null if it does. */
+  readonly error: string | null;
+}
+
+/** The chosen partitions that another than their first replica leads, or for `unclean` the partitions without a leader. */
+export async function planElections(cluster: Cluster, kind: ElectionKind, choice: PartitionChoice) {
+  const partitions = await matchPartitions(cluster, choice);
+  const live = new Set((await cluster.metadata([])).brokers.map(({ nodeId }) => nodeId));
+  const isUsable = ({ offlineReplicas }: ChosenPartition, id: number) => live.has(id) && !offlineReplicas.includes(id);
+  return partitions.flatMap((each): Election[] => {
+    const { topic, partition, leaderId, replicaNodes, isrNodes } = each;
+    const [first = -1] = replicaNodes;
+    if (kind === 'preferred' ? leaderId === first : leaderId >= 0) return [];
+    const candidates = kind === 'preferred' ? isrNodes.filter((id) => id === first) : replicaNodes;
+    const to = candidates.find((id) => isUsable(each, id)) ?? null;
+    const why =
+      kind === 'preferred' ? `its first replica, broker ${first}, is not in sync` : 'none of its replicas is up';
+    const error = to === null ? `${partitionName(each)} gets no new leader: ${why}` : null;
+    return [{ topic, partition, from: leaderId < 0 ? null : leaderId, to, error }];
+  });
+}
+
+/** Holds exactly these elections, and returns them with the controller's verdicts. */
+export async function holdElections(
+  cluster: Cluster,
+  kind: ElectionKind,
+  planned: readonly Election[],
+): Promise<Election[]> {
+  const possible = planned.filter(({ error }) => error === null);
+  const results = possible.length === 0 ? [] : await cluster.retrying(() => electLeaders(cluster, kind, possible));
+  const errors = new Map(results.map((result) => [partitionName(result), result.error?.message]));
+  return planned.map((election) => {
+    const error = errors.get(partitionName(election));
+    return error === undefined ? election : { ...election, to: null, error };
+  });
+}

@@ -1,0 +1,32 @@
+/** The brokers that balancing leaves alone. `samsa cluster remove` lists its broker there, so that nobody fills it again. */
+
+import { AUTO_BALANCE_REPORT, EXCLUDED_BROKERS } from '../broker/config/balance-keys.ts';
+import type { Cluster } from '../client/cluster.ts';
+import { alterConfigs, ConfigOperation, ConfigResourceType, describeConfigs } from '../client/configs.ts';
+
+export const ALL_BROKERS = { type: ConfigResourceType.BROKER, name: '' };
+
+/** Empty for Apache Kafka. */
+export async function excludedBrokers(cluster: Cluster): Promise<number[]> {
+  return ((await valueOnAnyBroker(cluster, EXCLUDED_BROKERS)) ?? '').split(',').filter(Boolean).map(Number);
+}
+
+/** Does nothing on Apache Kafka. */
+export function setExcluded(cluster: Cluster, id: number, isExcluded: boolean): Promise<void> {
+  return cluster.retrying(async () => {
+    if ((await valueOnAnyBroker(cluster, AUTO_BALANCE_REPORT)) === undefined) return;
+    const before = await excludedBrokers(cluster);
+    if (before.includes(id) === isExcluded) return;
+    const removal = before.length === 1 ? ConfigOperation.DELETE : ConfigOperation.SUBTRACT;
+    const configOperation = isExcluded ? ConfigOperation.APPEND : removal;
+    await alterConfigs(cluster, ALL_BROKERS, [{ name: EXCLUDED_BROKERS, value: `${id}`, configOperation }]);
+  });
+}
+
+/** A config that all brokers should share. Undefined if the broker does not tell it. */
+export async function valueOnAnyBroker(cluster: Cluster, key: string): Promise<string | null | undefined> {
+  const [first] = (await cluster.metadata([])).brokers;
+  if (first === undefined) return undefined;
+  const configs = await describeConfigs(cluster, { ...ALL_BROKERS, name: `${first.nodeId}` }, { keys: [key] });
+  return configs.find(({ name }) => name === key)?.value;
+}

@@ -1,0 +1,107 @@
+/** Asks for the controllers of a cluster, through a broker. */
+import { KafkaError } from '../../../protocol/errors.ts';
+import { describeQuorumRequest, describeQuorumResponse } from '../../../protocol/schema/55-describe-quorum.ts';
+import type { Decoded } from '../../../protocol/schema/table.ts';
+import type { Cluster } from '../../client/cluster.ts';
+import { ConfigResourceType, describeConfigs } from '../../client/configs.ts';
+import { throwIfFailed } from '../../client/errors.ts';
+import { unlessAborted } from '../../common/async/unless-aborted.ts';
+import type { Finding } from './finding.ts';
+import type { Brokers } from './partition-health.ts';
+import { isSilent, type QuorumHealth, type QuorumReplica } from './quorum-health.ts';
+
+const DESCRIBE_QUORUM = [describeQuorumRequest, describeQuorumResponse] as const;
+const METADATA_TOPIC = '__cluster_metadata';
+
+type QuorumAnswer = Decoded<typeof describeQuorumResponse>;
+type QuorumState = QuorumAnswer['topics'][number]['partitions'][number];
+
+interface Quorum extends QuorumState {
+  /** The host of each voter's listener, by id. Empty before version 2 of DescribeQuorum. */
+  readonly voterHosts: ReadonlyMap<number, string>;
+  /** The listeners of the voters. */
+  readonly nodes: QuorumAnswer['nodes'];
+}
+
+/** The controllers, or why they are unknown. */
+export async function quorumOrReason(
+  cluster: Cluster,
+  brokers: Brokers,
+  patienceMs: number,
+): Promise<(Omit<QuorumHealth, 'nodeCount'> & Pick<Quorum, 'voterHosts'>) | Finding> {
+  const late = new AbortController();
+  const timer = cluster.ports.clock.after(patienceMs, () => late.abort(new Error('no controller answers')));
+  try {
+    const { leaderId, currentVoters, observers, voterHosts } = await quorumOf(cluster, late.signal);
+    const voters = currentVoters.map(replicaOf);
+    const running = observers.map(replicaOf).filter((replica) => !isSilent(replica, voters));
+    const roles = await Promise.all(
+      running.map(({ nodeId }) =>
+        voters.some((voter) => voter.nodeId === nodeId) ? 'controller' : roleOf(cluster, nodeId, brokers, late.signal),
+      ),
+    );
+    const following = new Set([...voters, ...running].map(({ nodeId }) => nodeId));
+    return {
+      leaderId,
+      voters,
+      voterHosts,
+      voteless: running.filter((_, at) => roles[at] !== 'broker'),
+      spares: new Set(running.flatMap(({ nodeId }, at) => (roles[at] === 'spare' ? [nodeId] : []))),
+      hanging: [...brokers.live].filter(
+        (id) => !following.has(id) && observers.some(({ replicaId }) => replicaId === id),
+      ),
+      down: new Set([...brokers.registered].filter((id) => !brokers.live.has(id))),
+    };
+  } catch (failure) {
+    const isRefused = failure instanceof KafkaError && failure.error === 'CLUSTER_AUTHORIZATION_FAILED';
+    const isLeaderless = failure instanceof KafkaError && failure.error === 'NOT_LEADER_OR_FOLLOWER';
+    const why = isLeaderless ? 'none of them is active' : failure instanceof Error ? failure.message : failure;
+    return {
+      status: isRefused ? 'warning' : 'problem',
+      text: `the controllers are not known: ${why}`,
+      advice: isRefused
+        ? 'Allow this user to describe the cluster.'
+        : 'Start the controllers, or look at their logs. Without a majority of them, no leader can be elected.',
+    };
+  } finally {
+    timer.cancel();
+  }
+}
+
+export function replicaOf(state: QuorumState['currentVoters'][number]): QuorumReplica {
+  return {
+    nodeId: state.replicaId,
+    directoryId: state.replicaDirectoryId,
+    lastFetchMs: state.lastFetchTimestamp,
+    lastCaughtUpMs: state.lastCaughtUpTimestamp,
+  };
+}
+
+/** The role of a node that follows the metadata. Brokers without an answer count as brokers. */
+async function roleOf(
+  cluster: Cluster,
+  id: number,
+  brokers: Brokers,
+  signal: AbortSignal,
+): Promise<'broker' | 'controller' | 'spare'> {
+  if (!brokers.live.has(id)) return brokers.registered.has(id) ? 'broker' : 'controller';
+  const resource = { type: ConfigResourceType.BROKER, name: String(id) };
+  // The signal alone does not end the wait for a connection.
+  const described = describeConfigs(cluster, resource, { keys: ['process.roles', 'samsa.auto.voters'], signal });
+  const configs = await unlessAborted(described, signal).catch(() => []);
+  if (!configs.some(({ value }) => value?.includes('controller') === true)) return 'broker';
+  return configs.some(({ value }) => value === 'true') ? 'spare' : 'controller';
+}
+
+/** The state of the metadata log's replicas, as the active controller knows it. */
+export async function quorumOf(cluster: Cluster, signal?: AbortSignal): Promise<Quorum> {
+  const topics = [{ topicName: METADATA_TOPIC, partitions: [{ partitionIndex: 0 }] }];
+  const answer = await (await cluster.any()).send(DESCRIBE_QUORUM, { topics }, { signal });
+  throwIfFailed(answer, 'the quorum');
+  const partition = answer.topics[0]!.partitions[0]!;
+  throwIfFailed(partition, 'the quorum');
+  const hosts = answer.nodes.flatMap(({ nodeId, listeners: [first] }) =>
+    first ? [[nodeId, first.host] as const] : [],
+  );
+  return { ...partition, voterHosts: new Map(hosts), nodes: answer.nodes };
+}

@@ -1,0 +1,67 @@
+/** Finds what the loss of one machine would stop. Nodes are on the same machine if their addresses have the same host. */
+import type { TopicMetadata } from '../../client/cluster.ts';
+import type { Finding } from './finding.ts';
+import { needed, type Partition, partitionsOf, topicFinding } from './partition-health.ts';
+
+export interface Machines {
+  /** The hosts of the live brokers, by id. */
+  readonly brokers: ReadonlyMap<number, string>;
+  /** The hosts of the voters, by id. Empty if they are unknown. */
+  readonly voters: ReadonlyMap<number, string>;
+}
+
+/** With a voter on each of them, the loss of one leaves a majority. */
+const ENOUGH_MACHINES = 3;
+
+/**
+ * Nothing for a cluster on one machine, and nothing that the loss of a single node would cause, too: other findings say that.
+ * @param minIsrs `min.insync.replicas` by topic
+ */
+export function machineFindings(
+  machines: Machines,
+  topics: readonly TopicMetadata[],
+  minIsrs: ReadonlyMap<string, string | null>,
+): Finding[] {
+  const ofBrokers = new Set(machines.brokers.values());
+  if (ofBrokers.size < 2) return [];
+  const partitions = partitionsOf(topics, minIsrs);
+  const all = new Set([...ofBrokers, ...machines.voters.values()]);
+  return [...all].sort().flatMap((host) => {
+    const stopped = partitions.filter((partition) => stopsWith(host, partition, machines));
+    return [
+      ...quorumFinding(host, machines, all.size),
+      ...topicFinding(stopped, `the loss of the machine ${host} would stop`, (first) => advise(first, ofBrokers.size)),
+    ];
+  });
+}
+
+function quorumFinding(host: string, { brokers, voters }: Machines, machineCount: number): Finding[] {
+  const ids = [...voters].flatMap(([id, at]) => (at === host ? [id] : []));
+  const hasSeveralNodes = [...brokers, ...voters].some(([id, at]) => at === host && id !== ids[0]);
+  if (ids.length === 0 || !hasSeveralNodes || 2 * ids.length < voters.size) return [];
+  const fix =
+    machineCount < ENOUGH_MACHINES
+      ? 'Add a third machine: samsa start --brokers N --join HOST'
+      : 'Run one controller on each of three machines. With samsa.auto.voters=true they move by themselves.';
+  return [
+    {
+      status: 'warning',
+      text: `the loss of the machine ${host} would stop the quorum: it has ${ids.length} of ${voters.size} voters`,
+      advice: `Then no topic can be created and no leader elected. ${fix}`,
+    },
+  ];
+}
+
+function stopsWith(host: string, partition: Partition, { brokers }: Machines): boolean {
+  const { isrNodes, leaderId } = partition;
+  const left = isrNodes.filter((id) => brokers.get(id) !== host).length;
+  return leaderId >= 0 && isrNodes.length > needed(partition) && left < needed(partition);
+}
+
+function advise(partition: Partition, machineCount: number): string {
+  const { length } = partition.replicaNodes;
+  const canSpread = length - Math.ceil(length / machineCount) >= needed(partition);
+  return canSpread
+    ? 'Spread the replicas: samsa cluster balance. For that, brokers of one machine need the same broker.rack, and others another.'
+    : `With min.insync.replicas=${partition.minIsr}, ${machineCount} machines are too few. Add one, then run samsa cluster balance.`;
+}

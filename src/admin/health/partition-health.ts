@@ -1,0 +1,194 @@
+/**
+ * Finds partitions that lack a leader or replicas, and topics that the loss of one broker would stop, and says what to
+ * do.
+ */
+
+import { replicationFactor } from '../../broker/config/cluster-size.ts';
+import type { TopicMetadata } from '../../client/cluster.ts';
+import { count, type Finding } from './finding.ts';
+
+export const MIN_ISR = 'min.insync.replicas';
+const MOST_PARTITIONS = 5;
+/** Each topic needs something done, so all are named as long as people can read them. JSON has them all. */
+const MOST_TOPICS = 100;
+
+export type Partition = TopicMetadata['partitions'][number] & {
+  readonly topic: string;
+  /** `min.insync.replicas` of the topic. */
+  readonly minIsr: number;
+};
+
+export interface Brokers {
+  /** The ids of the brokers that serve clients. */
+  readonly live: ReadonlySet<number>;
+  /** The ids of all brokers of the cluster, including dead ones. */
+  readonly registered: ReadonlySet<number>;
+}
+
+/** @param minIsrs `min.insync.replicas` by topic; topics whose configuration the user may not read are missing */
+export function partitionFindings(
+  topics: readonly TopicMetadata[],
+  minIsrs: ReadonlyMap<string, string | null>,
+  brokers: Brokers,
+): Finding[] {
+  const all = partitionsOf(topics, minIsrs);
+  // A client's metadata has no brokers that are down, except as replicas.
+  const known = new Set([...brokers.registered, ...all.flatMap(({ replicaNodes }) => replicaNodes)]);
+  const findings = [...withoutLeader(all), ...belowMinIsr(all), ...missingReplicas(all, known, brokers.live)];
+  if (findings.length === 0) {
+    findings.push({
+      status: 'ok',
+      text: `all ${count(all.length, 'partition')} have a leader and all replicas in sync`,
+    });
+  }
+  return [...findings, ...fragileTopics(all, known.size)];
+}
+
+export function partitionsOf(
+  topics: readonly TopicMetadata[],
+  minIsrs: ReadonlyMap<string, string | null>,
+): Partition[] {
+  return topics.flatMap(({ name, partitions }) => {
+    const topic = name ?? '';
+    const minIsr = Number(minIsrs.get(topic) ?? 1);
+    return partitions.map((partition) => ({ ...partition, topic, minIsr }));
+  });
+}
+
+/** The last in-sync replicas have every acknowledged message. */
+function withoutLeader(all: readonly Partition[]): Finding[] {
+  const offline = all.filter(({ leaderId }) => leaderId < 0);
+  if (offline.length === 0) return [];
+  // With eligible leader replicas (KIP-966), the ISR of such a partition is empty.
+  const candidates = offline.flatMap(({ isrNodes, replicaNodes }) => (isrNodes.length > 0 ? isrNodes : replicaNodes));
+  const brokers = [...new Set(candidates)].sort((a, b) => a - b);
+  return [
+    {
+      status: 'problem',
+      text: `${count(offline.length, 'partition')} without a leader: ${names(offline)}`,
+      advice:
+        `Start broker ${brokers.join(' and ')}, or repair its disk. ` +
+        'Only if its data is lost, let another replica lead, which loses messages: samsa cluster elect --unclean.',
+    },
+  ];
+}
+
+function belowMinIsr(all: readonly Partition[]): Finding[] {
+  const refusing = all.filter((partition) => partition.leaderId >= 0 && partition.isrNodes.length < needed(partition));
+  if (refusing.length === 0) return [];
+  return [
+    {
+      status: 'problem',
+      text: `${count(refusing.length, 'partition')} refuse${refusing.length === 1 ? 's' : ''} acks=all, with fewer replicas in sync than ${MIN_ISR}: ${names(refusing)}`,
+      advice: 'Producers can write again when the missing replicas are back.',
+    },
+  ];
+}
+
+/** A finding for each broker that is down, or whose replicas are not in sync. */
+function missingReplicas(
+  all: readonly Partition[],
+  brokers: ReadonlySet<number>,
+  live: ReadonlySet<number>,
+): Finding[] {
+  return [...brokers]
+    .sort((a, b) => a - b)
+    .flatMap((broker): Finding[] => {
+      const isLive = live.has(broker);
+      const missing = all.filter(
+        ({ replicaNodes, isrNodes }) => replicaNodes.includes(broker) && !(isLive && isrNodes.includes(broker)),
+      );
+      const replicas = `${count(missing.length, 'replica')}: ${names(missing)}`;
+      if (!isLive) {
+        return [
+          {
+            status: 'warning',
+            text: `broker ${broker} is down${missing.length === 0 ? '' : `, and has ${replicas}`}`,
+            advice: `Start it. If it will not return, remove it: samsa cluster remove ${broker}`,
+          },
+        ];
+      }
+      if (missing.length === 0) return [];
+      if (missing.some(({ offlineReplicas }) => offlineReplicas.includes(broker))) {
+        return [
+          {
+            status: 'problem',
+            text: `broker ${broker} has lost a log directory, with some of ${replicas}`,
+            advice:
+              'Its log has the error. If the disk is full, make room. Otherwise repair it, and restart the broker.',
+          },
+        ];
+      }
+      return [
+        {
+          status: 'warning',
+          text: `broker ${broker} is behind with ${replicas}`,
+          advice: 'It catches up by itself. If the number does not fall, look at its log, its disk and its network.',
+        },
+      ];
+    });
+}
+
+/** Topics that stop with the next broker. */
+function fragileTopics(all: readonly Partition[], brokers: number): Finding[] {
+  if (brokers < 2) {
+    const limited = all.filter(({ minIsr, replicaNodes }) => replicaNodes.length < minIsr);
+    const advise = ({ topic }: Partition): string =>
+      `Add brokers and replicas, or ask for fewer: samsa config set topic ${topic} ${MIN_ISR}=1`;
+    return topicFinding(limited, `fewer replicas than ${MIN_ISR} have`, advise);
+  }
+  const served = all.filter(({ leaderId }) => leaderId >= 0);
+  const isTooSmall = (partition: Partition): boolean => partition.replicaNodes.length <= needed(partition);
+  const enough = ({ minIsr }: Partition): number => Math.max(replicationFactor(brokers), minIsr + 1);
+  const tooSmall = served.filter(isTooSmall);
+  const would = 'the loss of one broker would stop';
+  return [
+    ...topicFinding(
+      tooSmall.filter((partition) => enough(partition) <= brokers),
+      would,
+      (first) => `Give them more replicas: samsa topic alter ${first.topic} -r ${enough(first)}`,
+    ),
+    ...topicFinding(
+      tooSmall.filter((partition) => enough(partition) > brokers),
+      would,
+      ({ topic, minIsr }) =>
+        `${MIN_ISR} is ${minIsr}, which leaves no replica to spare. Add brokers and replicas, or ask for fewer: ` +
+        `samsa config set topic ${topic} ${MIN_ISR}=${brokers - 1}`,
+    ),
+    ...topicFinding(
+      served.filter((partition) => !isTooSmall(partition) && partition.isrNodes.length <= needed(partition)),
+      'until the missing replicas are back, the loss of another broker would stop',
+      () => 'Bring them back before you stop or restart another broker.',
+    ),
+  ];
+}
+
+/** Finds the topics of the partitions. `advise` gets the first of them. */
+export function topicFinding(
+  partitions: readonly Partition[],
+  consequence: string,
+  advise: (first: Partition) => string,
+): Finding[] {
+  const topics = [...new Set(partitions.map(({ topic }) => topic))];
+  if (topics.length === 0) return [];
+  const hidden = topics.length - MOST_TOPICS;
+  const more = hidden > 0 ? `, and ${hidden} more, which --json names` : '';
+  return [
+    {
+      status: 'warning',
+      text: `${consequence} ${count(topics.length, 'topic')}: ${topics.slice(0, MOST_TOPICS).join(', ')}${more}`,
+      advice: advise(partitions[0]!),
+      topics,
+    },
+  ];
+}
+
+/** The replicas in sync without which the partition stops. Its replicas limit them, as in Kafka. */
+export function needed({ minIsr, replicaNodes }: Partition): number {
+  return Math.max(1, Math.min(minIsr, replicaNodes.length));
+}
+
+function names(partitions: readonly Partition[]): string {
+  const some = partitions.slice(0, MOST_PARTITIONS).map(({ topic, partitionIndex }) => `${topic}-${partitionIndex}`);
+  return `${some.join(', ')}${partitions.length > MOST_PARTITIONS ? ' …' : ''}`;
+}

@@ -1,0 +1,72 @@
+/** Moves replicas into chosen log directories of their brokers (KIP-113). */
+import { ErrorCode, KafkaError } from '../../protocol/errors.ts';
+import {
+  alterReplicaLogDirsRequest,
+  alterReplicaLogDirsResponse,
+} from '../../protocol/schema/34-alter-replica-log-dirs.ts';
+import type { Cluster, TopicPartition } from '../client/cluster.ts';
+import { throwIfFailed } from '../client/errors.ts';
+import { describeLogDirs, type LogDir } from '../client/log-dirs.ts';
+import { partitionName } from '../client/offsets.ts';
+import { sizesIn } from './health/cluster-health.ts';
+
+const ALTER_LOG_DIRS = [alterReplicaLogDirsRequest, alterReplicaLogDirsResponse] as const;
+
+export interface LogDirMove extends TopicPartition {
+  readonly broker: number;
+  readonly path: string;
+}
+
+type Wish = TopicPartition & {
+  readonly replicas: readonly number[];
+  readonly log_dirs?: readonly string[] | undefined;
+};
+
+/** The replicas that are not in their wanted directories yet. Rejects with LOG_DIR_NOT_FOUND for an unknown path. */
+export async function planLogDirMoves(cluster: Cluster, wishes: readonly Wish[]): Promise<LogDirMove[]> {
+  const known = new Map<number, { dir: LogDir; replicas: Map<string, number> }[]>();
+  const moves: LogDirMove[] = [];
+  for (const { topic, partition, replicas, log_dirs: paths = replicas.map(() => 'any') } of wishes) {
+    const name = partitionName({ topic, partition });
+    if (paths.length !== replicas.length) {
+      throw new KafkaError('INVALID_REPLICA_ASSIGNMENT', `${name} needs as many log_dirs as replicas`);
+    }
+    for (const [at, path] of paths.entries()) {
+      if (path === 'any') continue;
+      const broker = replicas[at]!;
+      if (!known.has(broker)) {
+        const dirs = await describeLogDirs(await cluster.broker(broker));
+        known.set(
+          broker,
+          dirs.map((dir) => ({ dir, replicas: sizesIn([dir]) })),
+        );
+      }
+      const dirs = known.get(broker)!;
+      const wanted = dirs.find(({ dir }) => dir.logDir === path);
+      if (wanted === undefined) {
+        const own = dirs.map(({ dir }) => dir.logDir).join(', ');
+        throw new KafkaError('LOG_DIR_NOT_FOUND', `broker ${broker} has no log directory ${path}; it has ${own}`);
+      }
+      if (!wanted.replicas.has(name)) moves.push({ topic, partition, broker, path });
+    }
+  }
+  return moves;
+}
+
+/** Call it before and after the replicas move. Apache Kafka remembers the first request, and creates a new replica in its directory. */
+export async function requestLogDirs(
+  cluster: Cluster,
+  moves: readonly LogDirMove[],
+  replicas: 'may be missing' | 'exist',
+): Promise<void> {
+  for (const { topic, partition, broker, path } of moves) {
+    await cluster.retrying(async () => {
+      const dirs = [{ path, topics: [{ name: topic, partitions: [partition] }] }];
+      const { results } = await (await cluster.broker(broker)).send(ALTER_LOG_DIRS, { dirs });
+      for (const result of results.flatMap(({ partitions }) => partitions)) {
+        if (result.errorCode === ErrorCode.REPLICA_NOT_AVAILABLE && replicas === 'may be missing') continue;
+        throwIfFailed(result, `the move of ${partitionName({ topic, partition })} to ${path}`);
+      }
+    });
+  }
+}

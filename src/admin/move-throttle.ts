@@ -1,0 +1,118 @@
+/** Limits the traffic of reassignments with the configs that `kafka-reassign-partitions --throttle` sets (KIP-73). */
+
+import type { Cluster, TopicPartition } from '../client/cluster.ts';
+import {
+  alterConfigs,
+  type ConfigChange,
+  ConfigOperation,
+  ConfigResourceType,
+  describeConfigs,
+  topicConfigs,
+} from '../client/configs.ts';
+import { unlessDeleted } from '../client/errors.ts';
+import { partitionName } from '../client/offsets.ts';
+import type { Move } from './balancer/layout.ts';
+import { listReassignments } from './replicas.ts';
+
+export const RATES = ['leader.replication.throttled.rate', 'follower.replication.throttled.rate'] as const;
+const SOURCES = 'leader.replication.throttled.replicas';
+const TARGETS = 'follower.replication.throttled.replicas';
+/** An operator's throttle of all replicas of a topic. It covers the moves, and stays. */
+const ALL = '*';
+/** `ConfigSource.DYNAMIC_BROKER_CONFIG`. */
+const SET_FOR_THIS_BROKER = 2;
+
+type Copy = Pick<Move, 'topic' | 'partition' | 'from' | 'to'>;
+
+/**
+ * Adds the moves to the throttled replicas of their topics, and sets the rates of all live brokers.
+ * @param bytesPerSecond what each broker sends at most for these moves, and what it receives at most
+ * @param sparesOthers a broker that has a rate keeps it
+ */
+export async function throttleMoves(
+  cluster: Cluster,
+  moves: readonly Copy[],
+  bytesPerSecond: number,
+  sparesOthers = false,
+): Promise<void> {
+  const copying = moves.filter(isCopy);
+  if (copying.length === 0) return;
+  const value = `${bytesPerSecond}`;
+  await changeRates(cluster, ConfigOperation.SET, value, (own) => !sparesOthers || own === undefined);
+  const topics = [...new Set(copying.map(({ topic }) => topic))];
+  for (const name of [SOURCES, TARGETS]) {
+    for (const [topic, before] of await topicConfigs(await cluster.any(), topics, name)) {
+      if (before === ALL) continue;
+      const replicas = copying
+        .filter((move) => move.topic === topic)
+        .flatMap(({ partition, from, to }) =>
+          (name === SOURCES ? from : to.filter((id) => !from.includes(id))).map((id) => `${partition}:${id}`),
+        );
+      await changeTopic(cluster, topic, { name, value: replicas.join(), configOperation: ConfigOperation.APPEND });
+    }
+  }
+}
+
+/**
+ * Removes the throttles that no reassignment needs, even if a killed command has left them: the throttled replicas of
+ * partitions that do not move, and the rates of all live brokers if nothing moves.
+ * @param own removes only what `throttleMoves` has set for these moves
+ */
+export async function removeMoveThrottles(
+  cluster: Cluster,
+  own?: { readonly moves: readonly Copy[]; readonly bytesPerSecond: number },
+): Promise<void> {
+  const ongoing = await listReassignments(cluster);
+  const all = async () => (await cluster.metadata(null)).topics.flatMap(({ name }) => name ?? []);
+  const topics = own === undefined ? await all() : [...new Set(own.moves.filter(isCopy).map(({ topic }) => topic))];
+  const moving = new Set(ongoing.map(partitionName));
+  const owned = own && new Set(own.moves.filter(isCopy).map(partitionName));
+  const stays = (each: TopicPartition): boolean =>
+    moving.has(partitionName(each)) || owned?.has(partitionName(each)) === false;
+  for (const name of [SOURCES, TARGETS]) {
+    for (const [topic, before] of await topicConfigs(await cluster.any(), topics, name)) {
+      if (!before || before === ALL) continue;
+      const entries = before.split(',');
+      const gone = entries.filter((entry) => !stays({ topic, partition: Number.parseInt(entry, 10) }));
+      if (gone.length === 0) continue;
+      const configOperation = gone.length < entries.length ? ConfigOperation.SUBTRACT : ConfigOperation.DELETE;
+      await changeTopic(cluster, topic, { name, value: gone.join(), configOperation });
+    }
+  }
+  if (ongoing.length > 0) return;
+  await changeRates(
+    cluster,
+    ConfigOperation.DELETE,
+    null,
+    (rate) => own === undefined || rate === `${own.bytesPerSecond}`,
+  );
+}
+
+function isCopy({ from, to }: Copy): boolean {
+  return to.some((id) => !from.includes(id));
+}
+
+/** @param isWanted gets the rate that was set for a broker, or undefined */
+async function changeRates(
+  cluster: Cluster,
+  configOperation: number,
+  value: string | null,
+  isWanted: (own: string | null | undefined) => boolean,
+): Promise<void> {
+  for (const { nodeId } of (await cluster.metadata([])).brokers) {
+    const broker = { type: ConfigResourceType.BROKER, name: `${nodeId}` };
+    const configs = await describeConfigs(cluster, broker, { keys: RATES });
+    const own = configs.filter(({ configSource }) => configSource === SET_FOR_THIS_BROKER);
+    const names = RATES.filter((name) => isWanted(own.find((config) => config.name === name)?.value));
+    if (names.length > 0)
+      await alterConfigs(
+        cluster,
+        broker,
+        names.map((name) => ({ name, value, configOperation })),
+      );
+  }
+}
+
+function changeTopic(cluster: Cluster, name: string, change: ConfigChange): Promise<void> {
+  return alterConfigs(cluster, { type: ConfigResourceType.TOPIC, name }, [change]).catch(unlessDeleted);
+}

@@ -1,0 +1,324 @@
+/** Carries out the balancer's moves with reassignments and elections. */
+import { KafkaError } from '../../protocol/errors.ts';
+import type { Cluster, TopicMetadata, TopicPartition } from '../client/cluster.ts';
+import { isNearlyFull } from '../client/log-dirs.ts';
+import { partitionName } from '../client/offsets.ts';
+import { sleep } from '../common/platform/clock.ts';
+import type { Move } from './balancer/layout.ts';
+import { sizesIn } from './health/cluster-health.ts';
+import { askForLogDirs } from './health/log-dir-health.ts';
+import { removeMoveThrottles, throttleMoves } from './move-throttle.ts';
+import { electLeaders } from './partitions.ts';
+import { alterReassignments, listReassignments } from './replicas.ts';
+import { tierReports } from './tiers.ts';
+
+/** Partitions that move at once. It bounds the extra disk space, and the work that a stop throws away. */
+const BATCH_SIZE = 50;
+/**
+ * Even the move of an empty partition costs files, metadata records and requests of all clients. So the throttle also limits
+ * their number: one a second for each so many bytes a second.
+ */
+const BYTES_A_SMALL_MOVE = 1e6;
+const POLL_MS = 250;
+/** How often the receiving brokers are asked for their disks. */
+const INSPECT_MS = 5_000;
+/** A move waits so long for a broker, which may only be restarting. */
+const BROKER_PATIENCE_MS = 60_000;
+/** How long a broker's metadata may lag behind the controller's. */
+const METADATA_LAG_MS = 10_000;
+
+/** A move, whatever its reason is. */
+export type Transfer = Omit<Move, 'reason'>;
+type Reassignment = Awaited<ReturnType<typeof listReassignments>>[number];
+
+export interface MoveOptions {
+  /** For each broker, in each direction. */
+  readonly bytesPerSecond: number;
+  /** Whether the throttles of others stay as they are, even if no move needs them. */
+  readonly sparesOthers?: boolean;
+  /** Whether a move may change the number of a partition's replicas. */
+  readonly mayResize?: boolean;
+  readonly signal: AbortSignal;
+  /** Called with all moves that are complete, each time there are more. */
+  readonly onProgress: (done: readonly Transfer[]) => void;
+  /** Called every few seconds with the bytes that the moves in progress have copied. */
+  readonly onCopying?: (copiedBytes: number) => void;
+}
+
+/** A move that was not begun, or was cancelled. `why` is a sentence without a full stop. */
+interface Dropped {
+  readonly move: Transfer;
+  readonly why: string;
+}
+
+/** The other moves are complete. A new plan may find another way for these. */
+export class DroppedMovesError extends KafkaError {
+  constructor([first, ...others]: readonly Dropped[]) {
+    const more = others.length === 0 ? '' : ` (and ${others.length} more)`;
+    super('INVALID_REPLICA_ASSIGNMENT', `${partitionName(first!.move)}${more} was not moved: ${first!.why}`);
+  }
+}
+
+type PartitionNow = TopicMetadata['partitions'][number];
+
+/**
+ * Resolves when the partitions have their new replicas and leaders. A move that is in progress already is continued. It drops a
+ * move if the partition has changed since the plan, or if a broker is down, full or without its remote storage, and rejects with a
+ * `DroppedMovesError` after the other moves. After an abort or another failure it cancels its reassignments, and rejects. It
+ * removes the throttles in any case.
+ */
+export async function carryOut(cluster: Cluster, moves: readonly Transfer[], options: MoveOptions): Promise<void> {
+  const { bytesPerSecond, sparesOthers, mayResize, signal, onProgress } = options;
+  const unthrottle = () =>
+    cluster.retrying(() => removeMoveThrottles(cluster, sparesOthers === true ? { moves, bytesPerSecond } : undefined));
+  const [done, dropped]: [Transfer[], Dropped[]] = [[], []];
+  let batch: readonly Transfer[] = [];
+  try {
+    const { clock } = cluster.ports;
+    let dueMs = 0;
+    for (const next of batchesOf(moves, bytesPerSecond)) {
+      if (dueMs > clock.monotonic()) await pause(cluster, signal, dueMs - clock.monotonic());
+      signal.throwIfAborted();
+      dueMs = clock.monotonic() + (1000 * next.length) / smallMovesPerSecond(bytesPerSecond);
+      const outdated = await cluster.retrying(() => outdatedOf(cluster, next));
+      dropped.push(...outdated);
+      batch = next.filter((move) => !outdated.some((each) => each.move === move));
+      await cluster.retrying(() => throttleMoves(cluster, batch, bytesPerSecond, sparesOthers));
+      const targets = batch.map(({ topic, partition, to }) => ({ topic, partition, replicas: to }));
+      await cluster.retrying(() => alterReassignments(cluster, targets, mayResize));
+      const onArrival = (arrived: readonly Transfer[]): void => {
+        done.push(...arrived);
+        onProgress([...done]);
+      };
+      dropped.push(...(await awaitBatch(cluster, batch, { ...options, onProgress: onArrival })));
+      await electNewLeaders(cluster, batch);
+    }
+  } catch (failure) {
+    try {
+      await cancelOwn(cluster, batch);
+    } finally {
+      await unthrottle();
+    }
+    throw failure;
+  }
+  await unthrottle();
+  if (dropped.length > 0) throw new DroppedMovesError(dropped);
+}
+
+function smallMovesPerSecond(bytesPerSecond: number): number {
+  return Math.max(2, Math.floor(bytesPerSecond / BYTES_A_SMALL_MOVE));
+}
+
+/** A batch has the small moves of at most one second. Larger moves take their time anyway, and end one by one. */
+function* batchesOf(moves: readonly Transfer[], bytesPerSecond: number): Generator<Transfer[]> {
+  let batch: Transfer[] = [];
+  for (const move of moves) {
+    batch.push(move);
+    const small = batch.filter(({ bytes }) => bytes < Math.min(BYTES_A_SMALL_MOVE, bytesPerSecond)).length;
+    if (batch.length < BATCH_SIZE && small < smallMovesPerSecond(bytesPerSecond)) continue;
+    yield batch;
+    batch = [];
+  }
+  if (batch.length > 0) yield batch;
+}
+
+/** Cancels all reassignments of the cluster as `cancelMoves` does, and removes their throttles. */
+export async function stopMoves(cluster: Cluster): Promise<{ readonly cancelled: number; readonly spared: number }> {
+  const cancelled = await cancelMoves(cluster, () => true);
+  await cluster.retrying(() => removeMoveThrottles(cluster));
+  return { cancelled: cancelled.length, spared: (await cluster.retrying(() => listReassignments(cluster))).length };
+}
+
+/**
+ * Cancels the chosen reassignments, and returns them. It spares a move whose new replica is in sync while an old one is not. The
+ * partition would lose that replica: it could fall below `min.insync.replicas`, or lose acknowledged records.
+ */
+export function cancelMoves(
+  cluster: Cluster,
+  isChosen: (each: Reassignment) => boolean,
+  dryRun = false,
+): Promise<Reassignment[]> {
+  return cluster.retrying(async () => {
+    const chosen = (await listReassignments(cluster)).filter(isChosen);
+    const { partitionOf } = await stateOf(cluster, chosen);
+    const harmless = chosen.filter((each) => {
+      const isr = partitionOf(each)?.isrNodes ?? [];
+      return each.origin.every((id) => isr.includes(id)) || isr.every((id) => each.origin.includes(id));
+    });
+    if (dryRun) return harmless;
+    await alterReassignments(
+      cluster,
+      harmless.map(({ topic, partition }) => ({ topic, partition, replicas: null })),
+    );
+    return harmless;
+  });
+}
+
+/** Waits until no chosen reassignment is in progress. `onWait` gets their number each time it changes. */
+export async function awaitMoves(
+  cluster: Cluster,
+  signal: AbortSignal,
+  onWait: (count: number) => void,
+  isChosen: (each: TopicPartition) => boolean = () => true,
+): Promise<void> {
+  for (let told = 0; ; await pause(cluster, signal, POLL_MS)) {
+    const { length } = (await cluster.retrying(() => listReassignments(cluster))).filter(isChosen);
+    if (length === 0) return;
+    if (length !== told) onWait(length);
+    told = length;
+  }
+}
+
+/** Rejects when the signal is aborted. */
+export function pause({ ports }: Cluster, signal: AbortSignal, ms: number): Promise<void> {
+  return sleep(ports.clock, ms, signal);
+}
+
+/** Cancels moves as `cancelMoves` does. A partition that somebody else has given another target goes on moving. */
+export function cancelOwn(cluster: Cluster, moves: readonly Transfer[]): Promise<unknown> {
+  const targets = new Map(moves.map((move) => [partitionName(move), move.to.join()]));
+  return cancelMoves(cluster, (each) => targets.get(partitionName(each)) === each.target.join());
+}
+
+/** A plan may be hours old when its last moves begin. */
+async function outdatedOf(cluster: Cluster, moves: readonly Transfer[]): Promise<Dropped[]> {
+  const targets = new Map((await listReassignments(cluster)).map((each) => [partitionName(each), each.target.join()]));
+  const { partitionOf, isLive } = await stateOf(cluster, moves);
+  const objection = (move: Transfer): string | undefined => {
+    const [now, target] = [partitionOf(move), targets.get(partitionName(move))];
+    // The controller skips a partition that was deleted.
+    if (now === undefined) return undefined;
+    if (target !== undefined) return target === move.to.join() ? undefined : 'somebody else moves it';
+    if (![move.from.join(), move.to.join()].includes(now.replicaNodes.join())) return 'somebody else has moved it';
+    const down = addedBy(move).find((id) => !isLive(id));
+    if (down !== undefined) return `broker ${down} is down`;
+    return now.leaderId < 0 ? 'it has no leader' : undefined;
+  };
+  return moves.flatMap((move) => {
+    const why = objection(move);
+    return why === undefined ? [] : [{ move, why }];
+  });
+}
+
+/** `onProgress` gets only the moves that have arrived since its last call. Returns the moves that it has given up. */
+async function awaitBatch(cluster: Cluster, batch: readonly Transfer[], options: MoveOptions): Promise<Dropped[]> {
+  const { signal, onProgress, onCopying } = options;
+  const { clock } = cluster.ports;
+  const dropped: Dropped[] = [];
+  const left = new Set(batch);
+  /** When a move was last seen with all that it needs. */
+  const wellMs = new Map(batch.map((move) => [move, clock.monotonic()]));
+  for (let inspectedMs = clock.monotonic(); ; await pause(cluster, signal, POLL_MS)) {
+    const ongoing = new Set((await cluster.retrying(() => listReassignments(cluster))).map(partitionName));
+    const ended = [...left].filter((move) => !ongoing.has(partitionName(move)));
+    if (ended.length > 0) {
+      await expectArrived(cluster, ended, signal);
+      for (const move of ended) left.delete(move);
+      onProgress(ended);
+    }
+    if (left.size === 0) return dropped;
+    if (clock.monotonic() - inspectedMs < INSPECT_MS) continue;
+    const { copiedBytes, hindered } = await cluster.retrying(() => inspect(cluster, [...left]));
+    inspectedMs = clock.monotonic();
+    onCopying?.(copiedBytes);
+    for (const move of left) if (!hindered.some((each) => each.move === move)) wellMs.set(move, inspectedMs);
+    const hopeless = hindered.filter(
+      ({ move, isFinal }) => isFinal || inspectedMs - wellMs.get(move)! > BROKER_PATIENCE_MS,
+    );
+    if (hopeless.length === 0) continue;
+    await cancelOwn(
+      cluster,
+      hopeless.map(({ move }) => move),
+    );
+    for (const { move, why } of hopeless) {
+      left.delete(move);
+      dropped.push({ move, why });
+    }
+  }
+}
+
+/** How far moves are, and which of them cannot go on now. */
+async function inspect(cluster: Cluster, moves: readonly Transfer[]) {
+  const { partitionOf, isLive } = await stateOf(cluster, moves);
+  const receivers = new Set(moves.flatMap(addedBy).filter(isLive));
+  // A broker that hangs would hold up all later requests on its connection.
+  const apart = cluster.apart();
+  const asked = askForLogDirs(apart, receivers, { patienceMs: INSPECT_MS, withSizes: true });
+  const [{ logDirs }, tiers] = await Promise.all([asked, tierReports(apart, receivers)]).finally(() => apart.close());
+  const sizes = new Map([...logDirs].map(([id, dirs]) => [id, sizesIn(dirs)]));
+  const full = new Map([...logDirs].map(([id, dirs]) => [id, sizesIn(dirs.filter(isNearlyFull))]));
+  let copiedBytes = 0;
+  const hindered = moves.flatMap((move) => {
+    const [name, now, added] = [partitionName(move), partitionOf(move), addedBy(move)];
+    copiedBytes += Math.min(
+      move.bytes,
+      added.reduce((sum, id) => sum + (sizes.get(id)?.get(name) ?? 0), 0),
+    );
+    const filled = added.find((id) => full.get(id)?.has(name));
+    if (filled !== undefined) return [{ move, why: `the disk of broker ${filled} is full`, isFinal: true }];
+    const down = added.find((id) => !isLive(id) || now?.offlineReplicas.includes(id));
+    if (down !== undefined) return [{ move, why: `broker ${down} is down`, isFinal: false }];
+    for (const { id, report } of tiers) {
+      // A new replica of a tiered partition stays empty until it has read the store.
+      const isEmpty = added.includes(id) && (sizes.get(id)?.get(name) ?? 0) === 0;
+      if (!isEmpty || report?.failure?.topics.includes(move.topic) !== true) continue;
+      return [{ move, why: `remote storage fails on broker ${id}: ${report.failure.reason}`, isFinal: false }];
+    }
+    return now?.leaderId === -1 ? [{ move, why: 'it has no leader', isFinal: false }] : [];
+  });
+  return { copiedBytes, hindered };
+}
+
+/** A reassignment also ends when somebody cancels it. */
+async function expectArrived(cluster: Cluster, moves: readonly Transfer[], signal: AbortSignal): Promise<void> {
+  const { clock } = cluster.ports;
+  for (const endMs = clock.monotonic() + METADATA_LAG_MS; ; await pause(cluster, signal, POLL_MS)) {
+    const [astray] = await cluster.retrying(() =>
+      movesWhere(cluster, moves, ({ to }, { replicaNodes }) => to.join() !== replicaNodes.join()),
+    );
+    if (astray === undefined) return;
+    if (clock.monotonic() < endMs) continue;
+    const message = `the move of ${partitionName(astray)} was cancelled or changed by somebody else`;
+    throw new KafkaError('NO_REASSIGNMENT_IN_PROGRESS', message);
+  }
+}
+
+/** A first replica that is out of sync cannot be elected. The controller elects it later (`auto.leader.rebalance.enable`). */
+function electNewLeaders(cluster: Cluster, moves: readonly Transfer[]): Promise<void> {
+  return cluster.retrying(async () => {
+    const wanted = await movesWhere(
+      cluster,
+      moves,
+      ({ to: [first] }, { leaderId, replicaNodes, isrNodes }) =>
+        leaderId !== first && replicaNodes[0] === first && isrNodes.includes(first!),
+    );
+    if (wanted.length === 0) return;
+    for (const { error } of await electLeaders(cluster, 'preferred', wanted)) if (error !== null) throw error;
+  });
+}
+
+/** The moves whose partitions still exist, and meet a condition now. */
+async function movesWhere(
+  cluster: Cluster,
+  moves: readonly Transfer[],
+  condition: (move: Transfer, now: PartitionNow) => boolean,
+): Promise<Transfer[]> {
+  const { partitionOf } = await stateOf(cluster, moves);
+  return moves.filter((move) => {
+    const now = partitionOf(move);
+    return now !== undefined && condition(move, now);
+  });
+}
+
+async function stateOf(cluster: Cluster, partitions: readonly TopicPartition[]) {
+  const { brokers, topics } = await cluster.metadata([...new Set(partitions.map(({ topic }) => topic))]);
+  return {
+    isLive: (id: number): boolean => brokers.some(({ nodeId }) => nodeId === id),
+    partitionOf: ({ topic, partition }: TopicPartition): PartitionNow | undefined =>
+      topics.find(({ name }) => name === topic)?.partitions.find(({ partitionIndex }) => partitionIndex === partition),
+  };
+}
+
+function addedBy({ from, to }: Transfer): number[] {
+  return to.filter((id) => !from.includes(id));
+}

@@ -1,0 +1,83 @@
+/** Describes, upgrades and downgrades the feature levels of a cluster (KIP-584, KIP-778). */
+import { KafkaError } from '../../../protocol/errors.ts';
+import { apiVersionsRequest, apiVersionsResponse } from '../../../protocol/schema/18-api-versions.ts';
+import { updateFeaturesRequest, updateFeaturesResponse } from '../../../protocol/schema/57-update-features.ts';
+import type { Cluster } from '../../client/cluster.ts';
+import { throwIfFailed } from '../../client/errors.ts';
+
+const API_VERSIONS = [apiVersionsRequest, apiVersionsResponse] as const;
+const UPDATE_FEATURES = [updateFeaturesRequest, updateFeaturesResponse] as const;
+
+/** `FeatureUpdate.UpgradeType`. */
+const UPGRADE_TYPES = { upgrade: 1, downgrade: 2, 'unsafe-downgrade': 3 } as const;
+
+/** Each voter tells a new active controller its directory after `controller.quorum.fetch.timeout.ms`, 2 s by default. */
+const VOTERS_PATIENCE_MS = 15_000;
+const VOTERS_POLL_MS = 250;
+/** Until then the controller refuses `kraft.version` 1 with these words, as Kafka's does. No error code says that it passes. */
+const VOTERS_UNKNOWN = 'not all of the voters support it';
+
+export interface FeatureWish {
+  readonly direction: keyof typeof UPGRADE_TYPES;
+  /** The levels of a release. Features that are already beyond them in this direction stay. */
+  readonly release?: ReadonlyMap<string, number> | undefined;
+  /** Levels of single features. They win over those of `release`. */
+  readonly levels: ReadonlyMap<string, number>;
+  readonly dryRun: boolean;
+}
+
+/** The features that the asked broker supports, by name, with the cluster's levels. Level 0 means off. */
+export async function listFeatures(cluster: Cluster) {
+  const body = { clientSoftwareName: 'samsa', clientSoftwareVersion: '1' };
+  const answer = await (await cluster.any()).send(API_VERSIONS, body);
+  throwIfFailed(answer, 'the features');
+  const finalized = new Map(answer.finalizedFeatures.map(({ name, maxVersionLevel }) => [name, maxVersionLevel]));
+  const features = answer.supportedFeatures
+    .map(({ name, minVersion: min, maxVersion: max }) => ({ feature: name, min, max, level: finalized.get(name) ?? 0 }))
+    .sort((a, b) => (a.feature < b.feature ? -1 : 1));
+  return { features, epoch: answer.finalizedFeaturesEpoch };
+}
+
+/**
+ * Returns the levels that change. The controller checks them, also in a dry run, and since Kafka 4.0 takes all or none.
+ * Rejects with INVALID_UPDATE_VERSION and the controller's reason. An upgrade of `kraft.version` waits a little for the voters.
+ */
+export async function changeFeatures(cluster: Cluster, { direction, release, levels, dryRun }: FeatureWish) {
+  const { features } = await listFeatures(cluster);
+  const levelOf = (name: string): number => features.find(({ feature }) => feature === name)?.level ?? 0;
+  for (const name of levels.keys()) {
+    if (features.some(({ feature }) => feature === name)) continue;
+    const known = features.map(({ feature }) => feature).join(', ');
+    throw new KafkaError('INVALID_UPDATE_VERSION', `the cluster has no feature ${name}; it has ${known}`);
+  }
+  const sign = direction === 'upgrade' ? 1 : -1;
+  const ofRelease = [...(release ?? [])].filter(([name, level]) => sign * (level - levelOf(name)) > 0);
+  const changes = [...new Map([...ofRelease, ...levels])]
+    .map(([feature, to]) => ({ feature, from: levelOf(feature), to }))
+    .filter(({ from, to }) => from !== to);
+  if (changes.length === 0) return changes;
+  const upgradeType = UPGRADE_TYPES[direction];
+  const featureUpdates = changes.map(({ feature, to }) => ({ feature, maxVersionLevel: to, upgradeType }));
+  const update = async (): Promise<void> => {
+    const body = { timeoutMs: cluster.config.requestTimeoutMs, featureUpdates, validateOnly: dryRun };
+    const answer = await (await cluster.any()).send(UPDATE_FEATURES, body);
+    for (const result of [answer, ...answer.results]) throwIfFailed(result, 'the change of features');
+  };
+  await whenVotersAreKnown(cluster, () => cluster.retrying(update));
+  return changes;
+}
+
+async function whenVotersAreKnown({ ports: { clock } }: Cluster, update: () => Promise<void>): Promise<void> {
+  for (const endMs = clock.monotonic() + VOTERS_PATIENCE_MS; ; ) {
+    try {
+      return await update();
+    } catch (cause) {
+      if (!(cause instanceof KafkaError && cause.message.includes(VOTERS_UNKNOWN))) throw cause;
+      if (clock.monotonic() >= endMs) {
+        const advice = 'All voters must run; `samsa cluster controllers` shows them.';
+        throw new KafkaError(cause.error, `${cause.message}. ${advice}`, { cause });
+      }
+    }
+    await new Promise<void>((resolve) => clock.after(VOTERS_POLL_MS, resolve));
+  }
+}

@@ -1,0 +1,134 @@
+/** Takes a node out of the quorum and the registrations. Each step may be repeated. */
+import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
+import { unregisterBrokerRequest, unregisterBrokerResponse } from '../../../protocol/schema/64-unregister-broker.ts';
+import { removeRaftVoterRequest, removeRaftVoterResponse } from '../../../protocol/schema/81-remove-raft-voter.ts';
+import {
+  unregisterControllerRequest,
+  unregisterControllerResponse,
+} from '../../../protocol/schema/94-unregister-controller.ts';
+import type { Cluster } from '../../client/cluster.ts';
+import { ConfigResourceType, describeConfigs } from '../../client/configs.ts';
+import { throwIfFailed } from '../../client/errors.ts';
+import { describeBrokers } from '../health/cluster-health.ts';
+import { quorumOf, replicaOf } from '../health/controllers.ts';
+import { isSilent } from '../health/quorum-health.ts';
+
+const UNREGISTER_BROKER = [unregisterBrokerRequest, unregisterBrokerResponse] as const;
+const REMOVE_VOTER = [removeRaftVoterRequest, removeRaftVoterResponse] as const;
+const UNREGISTER_CONTROLLER = [unregisterControllerRequest, unregisterControllerResponse] as const;
+
+/** The zero uuid. The quorum does not know the directories of static voters. */
+const NO_DIRECTORY = 'AAAAAAAAAAAAAAAAAAAAAA';
+const AUTO_VOTERS = 'samsa.auto.voters';
+
+export interface Membership {
+  readonly isBroker: boolean;
+  readonly isRunning: boolean;
+  /** Null if the node is no voter. */
+  readonly vote: { readonly directoryId: string; readonly isStatic: boolean } | null;
+  readonly otherVoters: number;
+  readonly otherRunningVoters: number;
+}
+
+/** What a node is to the cluster. */
+export function membershipOf(cluster: Cluster, id: number): Promise<Membership> {
+  return cluster.retrying(async () => {
+    const { brokers } = await describeBrokers(await cluster.any());
+    const { currentVoters, observers } = await quorumOf(cluster);
+    const voters = currentVoters.map(replicaOf);
+    const replicas = [...voters, ...observers.map(replicaOf)];
+    const runs = (nodeId: number): boolean => {
+      const broker = brokers.find(({ brokerId }) => brokerId === nodeId);
+      if (broker !== undefined) return !broker.isFenced;
+      return replicas.some((replica) => replica.nodeId === nodeId && !isSilent(replica, voters));
+    };
+    const directoryId = voters.find(({ nodeId }) => nodeId === id)?.directoryId;
+    const others = voters.filter(({ nodeId }) => nodeId !== id);
+    return {
+      isBroker: brokers.some(({ brokerId }) => brokerId === id),
+      isRunning: runs(id),
+      vote: directoryId === undefined ? null : { directoryId, isStatic: directoryId === NO_DIRECTORY },
+      otherVoters: others.length,
+      otherRunningVoters: others.filter(({ nodeId }) => runs(nodeId)).length,
+    };
+  });
+}
+
+/** Whether a running broker would join the quorum again after its removal. */
+export function joinsByItself(cluster: Cluster, id: number): Promise<boolean> {
+  return hasAnyOn(cluster, id, ['controller.quorum.auto.join.enable', AUTO_VOTERS]);
+}
+
+/** Whether the active controller chooses the voters (ADR 0061). False if it is no live broker, because only those tell. */
+export async function choosesVoters(cluster: Cluster, leaderId: number): Promise<boolean> {
+  const { brokers } = await cluster.retrying(() => cluster.metadata([]));
+  return brokers.some(({ nodeId }) => nodeId === leaderId) && (await hasAnyOn(cluster, leaderId, [AUTO_VOTERS]));
+}
+
+/** Throws INVALID_REQUEST for a voter on the machine that the quorum needs, if the cluster has others and chooses the voters. */
+export async function checkMachineCanLeave(cluster: Cluster, id: number): Promise<void> {
+  const { voterHosts, leaderId } = await cluster.retrying(() => quorumOf(cluster));
+  const { brokers } = await cluster.retrying(() => cluster.metadata([]));
+  const host = voterHosts.get(id);
+  const beside = [...voterHosts.values()].filter((each) => each === host);
+  const isNeeded = 2 * beside.length >= voterHosts.size && new Set(brokers.map((each) => each.host)).size > 1;
+  if (host === undefined || !isNeeded || !(await choosesVoters(cluster, leaderId))) return;
+  throw new KafkaError(
+    'INVALID_REQUEST',
+    `node ${id} cannot leave the quorum: it would stop without the machine ${host}. Let a third machine join first, ` +
+      'and wait until the voters have spread.',
+  );
+}
+
+async function hasAnyOn(cluster: Cluster, id: number, keys: string[]): Promise<boolean> {
+  const resource = { type: ConfigResourceType.BROKER, name: String(id) };
+  const configs = await cluster.retrying(() => describeConfigs(cluster, resource, { keys }));
+  return configs.some(({ value }) => value === 'true');
+}
+
+export function removeVoter(cluster: Cluster, voterId: number, voterDirectoryId: string): Promise<void> {
+  return cluster.retrying(async () => {
+    const { clusterId } = await cluster.metadata([]);
+    const answer = await (await cluster.any()).send(REMOVE_VOTER, { clusterId, voterId, voterDirectoryId });
+    if (answer.errorCode !== ErrorCode.VOTER_NOT_FOUND) throwIfFailed(answer, `the removal of voter ${voterId}`);
+  });
+}
+
+/** Removes the registrations of a node that has stopped. Before `metadata.version` 4.4, that of its controller stays. */
+export function unregister(cluster: Cluster, id: number): Promise<void> {
+  return cluster.retrying(async () => {
+    const link = await cluster.any();
+    // The broker's registration goes last: while it exists, a repeated command knows the node.
+    if (link.versionOf(unregisterControllerRequest) !== undefined) {
+      const answer = await link.send(UNREGISTER_CONTROLLER, { controllerId: id });
+      const harmless: number[] = [ErrorCode.CONTROLLER_ID_NOT_REGISTERED, ErrorCode.UNSUPPORTED_VERSION];
+      if (!harmless.includes(answer.errorCode)) throwIfFailed(answer, `the removal of controller ${id}`);
+    }
+    const answer = await link.send(UNREGISTER_BROKER, { brokerId: id });
+    if (answer.errorCode !== ErrorCode.BROKER_ID_NOT_REGISTERED) throwIfFailed(answer, `the removal of broker ${id}`);
+  });
+}
+
+/** Whether the present quorum works while the node is off. */
+export function hasMajorityWithout({ otherVoters, otherRunningVoters }: Membership): boolean {
+  return 2 * otherRunningVoters > otherVoters + 1;
+}
+
+/**
+ * Throws INVALID_REQUEST if a voter cannot leave the quorum.
+ * @param keepsVoteWhileRunning it would join again, so it must be stopped first
+ */
+export function checkQuorum(id: number, node: Membership, keepsVoteWhileRunning: boolean): void {
+  const refuse = (why: string) => new KafkaError('INVALID_REQUEST', `node ${id} cannot leave the quorum: ${why}`);
+  if (node.vote === null) return;
+  if (node.otherVoters === 0) throw refuse('it is the only controller. Add another one first.');
+  if (node.vote.isStatic) {
+    throw refuse('the voters are static. Run `samsa cluster features upgrade kraft.version=1` first.');
+  }
+  if (2 * node.otherRunningVoters <= node.otherVoters) {
+    throw refuse('too few of the other controllers run. Start them first.');
+  }
+  if (keepsVoteWhileRunning && !hasMajorityWithout(node)) {
+    throw refuse('it would join again. Restart it without controller.quorum.auto.join.enable first.');
+  }
+}

@@ -1,0 +1,170 @@
+/** `samsa cluster remove` without its output. Each step begins with what the cluster says, so it can be repeated (ADR 0057). */
+import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
+import type { Cluster } from '../../client/cluster.ts';
+import { throwIfFailed } from '../../client/errors.ts';
+import { describeLogDirs } from '../../client/log-dirs.ts';
+import { partitionName } from '../../client/offsets.ts';
+import { type Preview, planAndMove, type RunOptions } from '../balance.ts';
+import type { Plan } from '../balancer/layout.ts';
+import { planRemoval } from '../balancer/plan.ts';
+import { setExcluded } from '../excluded-brokers.ts';
+import { quorumOf, replicaOf } from '../health/controllers.ts';
+import { isSilent } from '../health/quorum-health.ts';
+import { planned, readLayout } from '../layout.ts';
+import { cancelMoves, pause } from '../moves.ts';
+import {
+  checkMachineCanLeave,
+  checkQuorum,
+  hasMajorityWithout,
+  joinsByItself,
+  membershipOf,
+  removeVoter,
+  unregister,
+} from './membership.ts';
+
+const POLL_MS = 1_000;
+const STOP_PATIENCE_MS = 60_000;
+const MOST_NAMES = 10;
+
+/** What a removal would do. Rejects with a `KafkaError` that says why the node cannot be removed. */
+export async function planNodeRemoval(
+  cluster: Cluster,
+  id: number,
+): Promise<Preview & { readonly isVoter: boolean; readonly isBroker: boolean }> {
+  const { node } = await checkedNode(cluster, id);
+  return { ...(await planEmptying(cluster, id)), isVoter: node.vote !== null, isBroker: node.isBroker };
+}
+
+/**
+ * Empties a node, and takes it out of the quorum and the registrations. Rejects as `planNodeRemoval` and `carryOut` do.
+ * @param options with `wait` it waits until the node has stopped. Otherwise it resolves with `empty` while the node runs
+ */
+export async function removeNode(
+  cluster: Cluster,
+  id: number,
+  options: RunOptions & { readonly wait: boolean },
+): Promise<'empty' | 'removed'> {
+  const { signal, onEvent, wait } = options;
+  const succeed = (text: string): void => onEvent({ type: 'finding', finding: { status: 'ok', text } });
+  const isRunning = async (): Promise<boolean> => (await membershipOf(cluster, id)).isRunning;
+  const { node, keepsVoteWhileRunning } = await checkedNode(cluster, id);
+  await planEmptying(cluster, id);
+  if (node.isBroker) await setExcluded(cluster, id, true);
+
+  await empty(cluster, id, options);
+  if (!keepsVoteWhileRunning) await takeVote(cluster, id, options);
+  if (await isRunning()) {
+    // The moves may have taken hours, in which new topics have come.
+    if (node.isBroker) await checkAllVisible(cluster, id);
+    succeed(`node ${id} has no replicas, and may be switched off now`);
+    if (!wait) return 'empty';
+    onEvent({ type: 'step', text: 'waiting until it has stopped' });
+    do {
+      await pause(cluster, signal, POLL_MS);
+      // New topics get replicas on it as long as it runs.
+      if (await hasReplicas(cluster, id)) await empty(cluster, id, options);
+    } while (await isRunning());
+  }
+  if (await hasReplicas(cluster, id)) await empty(cluster, id, options);
+  // A node's controller stops after its broker, and would register again until then.
+  for (let ms = 0; ms < STOP_PATIENCE_MS && (await followsQuorum(cluster, id)); ms += POLL_MS) {
+    await pause(cluster, signal, POLL_MS);
+  }
+  await takeVote(cluster, id, options);
+  await unregister(cluster, id);
+  await setExcluded(cluster, id, false);
+  const wasKnown = node.isBroker || node.isRunning || node.vote !== null;
+  succeed(wasKnown ? `node ${id} is removed` : `the cluster has no node ${id}`);
+  return 'removed';
+}
+
+/** The first few of the names, each once. */
+export function someOf(names: readonly string[]): string {
+  const all = [...new Set(names)];
+  return all.slice(0, MOST_NAMES).join(', ') + (all.length > MOST_NAMES ? ` and ${all.length - MOST_NAMES} more` : '');
+}
+
+async function checkedNode(cluster: Cluster, id: number) {
+  const node = await membershipOf(cluster, id);
+  // Only brokers tell their configuration, so any other controller may be one that joins again.
+  const mayRejoin = node.vote !== null && node.isRunning && (!node.isBroker || (await joinsByItself(cluster, id)));
+  const keepsVoteWhileRunning = mayRejoin && (node.isBroker || hasMajorityWithout(node));
+  if (mayRejoin) await checkMachineCanLeave(cluster, id);
+  checkQuorum(id, node, keepsVoteWhileRunning);
+  if (node.isBroker && node.isRunning) await checkAllVisible(cluster, id);
+  return { node, keepsVoteWhileRunning };
+}
+
+/** Topics that the user may not see would stay on the broker, and be lost with it. */
+function checkAllVisible(cluster: Cluster, id: number): Promise<void> {
+  return cluster.retrying(async () => {
+    const dirs = await describeLogDirs(await cluster.broker(id));
+    const names = new Set(dirs.flatMap(({ topics }) => topics.map(({ name }) => name)));
+    for (const topic of (await cluster.metadata([...names])).topics) {
+      if (topic.errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED)
+        throwIfFailed(topic, `topic ${topic.name} on broker ${id}`);
+    }
+  });
+}
+
+async function planEmptying(cluster: Cluster, id: number): Promise<Preview> {
+  const layout = await readLayout(cluster, id);
+  const { moves, stuck } = await planned(cluster, planRemoval(layout));
+  checkStuck(id, stuck);
+  return { layout, moves, findings: [] };
+}
+
+async function empty(cluster: Cluster, id: number, options: RunOptions): Promise<void> {
+  for (;;) {
+    // A move to this broker would be in vain, and would never end if the broker is down.
+    for (const each of await cancelMoves(
+      cluster,
+      ({ origin, target }) => target.includes(id) && !origin.includes(id),
+    )) {
+      options.onEvent({ type: 'step', text: `cancelled the move of ${partitionName(each)} to broker ${id}` });
+    }
+    await planAndMove(cluster, () => planEmptying(cluster, id), options);
+    if (!(await hasReplicas(cluster, id))) return;
+    await pause(cluster, options.signal, POLL_MS);
+  }
+}
+
+/** Whether the node has fetched the metadata log in the last seconds. */
+async function followsQuorum(cluster: Cluster, id: number): Promise<boolean> {
+  const { currentVoters, observers } = await cluster.retrying(() => quorumOf(cluster));
+  const voters = currentVoters.map(replicaOf);
+  return [...voters, ...observers.map(replicaOf)].some((each) => each.nodeId === id && !isSilent(each, voters));
+}
+
+async function hasReplicas(cluster: Cluster, id: number): Promise<boolean> {
+  const { topics } = await cluster.retrying(() => cluster.metadata(null));
+  return topics.some(({ partitions }) => partitions.some(({ replicaNodes }) => replicaNodes.includes(id)));
+}
+
+async function takeVote(cluster: Cluster, id: number, { onEvent }: RunOptions): Promise<void> {
+  const node = await membershipOf(cluster, id);
+  if (node.vote === null) return;
+  // The moves may have taken hours since the first check.
+  checkQuorum(id, node, false);
+  await removeVoter(cluster, id, node.vote.directoryId);
+  onEvent({ type: 'step', text: `node ${id} has left the quorum` });
+}
+
+function checkStuck(id: number, stuck: Plan['stuck']): void {
+  const [leaderless, crowded, large] = ['no leader', 'too few brokers', 'no room'].map((cause) =>
+    someOf(stuck.filter(({ why }) => why === cause).map(({ topic }) => topic)),
+  );
+  if (leaderless !== '') {
+    const advice = 'Start the brokers that have their data, or delete the topics.';
+    throw new KafkaError('LEADER_NOT_AVAILABLE', `partitions of ${leaderless} have no leader to copy from. ${advice}`);
+  }
+  if (crowded !== '') {
+    const advice = 'Add a broker, or lower their replicas with `samsa topic alter TOPIC -r N`.';
+    const message = `without broker ${id}, too few brokers are up for the replicas of ${crowded}. ${advice}`;
+    throw new KafkaError('INVALID_REPLICATION_FACTOR', message);
+  }
+  if (large !== '') {
+    const advice = 'Add a broker, enlarge their disks, or delete records.';
+    throw new KafkaError('INVALID_REPLICA_ASSIGNMENT', `the other brokers have no room for ${large}. ${advice}`);
+  }
+}

@@ -1,0 +1,169 @@
+/**
+ * `samsa cluster replace` without its output: a node whose disk is gone comes back with its id and an empty disk. Each step begins
+ * with what the cluster says, so it can be repeated.
+ */
+import { KafkaError } from '../../../protocol/errors.ts';
+import type { Address } from '../../client/client-config.ts';
+import type { Cluster } from '../../client/cluster.ts';
+import { describeLogDirs } from '../../client/log-dirs.ts';
+import { partitionName } from '../../client/offsets.ts';
+import type { RunOptions } from '../balance.ts';
+import type { PartitionLayout } from '../balancer/layout.ts';
+import { bytesOf } from '../balancer/shares.ts';
+import { sizesIn } from '../health/cluster-health.ts';
+import { quorumOf, replicaOf } from '../health/controllers.ts';
+import { count, type Finding } from '../health/finding.ts';
+import { isSilent } from '../health/quorum-health.ts';
+import { readLayout } from '../layout.ts';
+import { removeMoveThrottles, throttleMoves } from '../move-throttle.ts';
+import { pause } from '../moves.ts';
+import { addController } from './controllers.ts';
+import { membershipOf } from './membership.ts';
+import { someOf } from './removal.ts';
+
+const POLL_MS = 1_000;
+
+export interface Replacement {
+  readonly isRunning: boolean;
+  /** Whether its vote belongs to a directory that no longer follows the active controller. */
+  readonly needsVote: boolean;
+  /** The replicas that it has to copy from other brokers, and their size. */
+  readonly replicas: number;
+  readonly bytes: number;
+  /** Names the partitions whose records are lost with the disk. */
+  readonly findings: readonly Finding[];
+}
+
+/** What a replacement would do. Rejects with a `KafkaError` if there is no such node, or if its start would destroy records. */
+export async function planReplacement(cluster: Cluster, id: number): Promise<Replacement> {
+  const { isBroker, isRunning, vote } = await membershipOf(cluster, id);
+  const own = await replicasOf(cluster, id);
+  if (!isBroker && !isRunning && vote === null && own.length === 0) {
+    throw new KafkaError('BROKER_ID_NOT_REGISTERED', `the cluster has no node ${id}`);
+  }
+  const leaderless = own.filter(({ leader }) => leader < 0);
+  const shared = leaderless.filter(({ replicas }) => replicas.length > 1);
+  if (!isRunning && shared.length > 0) {
+    const danger = `An empty node ${id} could become their leader, and the other replicas would then delete their records.`;
+    const advice =
+      'First start their other brokers. If no leader is elected then, run `samsa cluster elect --unclean`.';
+    throw new KafkaError(
+      'LEADER_NOT_AVAILABLE',
+      `these partitions have no leader: ${namesOf(shared)}. ${danger} ${advice}`,
+    );
+  }
+  const behind = own.filter((each) => isBehind(each, id));
+  const lost: Finding = {
+    status: 'warning',
+    text: `no other broker has the records of ${namesOf(leaderless)}`,
+    advice: 'They begin again empty. If they have no leader when the node runs, run `samsa cluster elect --unclean`.',
+  };
+  return {
+    isRunning,
+    needsVote: vote?.isStatic === false && (!isRunning || (await hasDeadVote(cluster, id))),
+    replicas: behind.length,
+    bytes: bytesOf(behind),
+    findings: leaderless.length === 0 ? [] : [lost],
+  };
+}
+
+/**
+ * Waits until the node runs, gives its vote to its new directory, and throttles its replicas until they are in sync. Rejects as
+ * `planReplacement` and `addController` do.
+ * @param options `address` is that of its controller listener, if the node is only a controller and has moved
+ */
+export async function replaceNode(
+  cluster: Cluster,
+  id: number,
+  options: RunOptions & { readonly address?: Address | undefined },
+): Promise<void> {
+  const { signal, onEvent } = options;
+  const { isRunning, findings } = await planReplacement(cluster, id);
+  for (const finding of findings) onEvent({ type: 'finding', finding });
+  if (!isRunning) onEvent({ type: 'step', text: `start node ${id} with an empty disk now; waiting until it runs` });
+  while (!(await membershipOf(cluster, id)).isRunning) await pause(cluster, signal, POLL_MS);
+  // The vote comes first, because the quorum can lose one node less until then.
+  await moveVote(cluster, id, options);
+  await awaitReplicas(cluster, id, options);
+  onEvent({
+    type: 'finding',
+    finding: { status: 'ok', text: `node ${id} runs, and has all that the other nodes can give it` },
+  });
+}
+
+async function moveVote(
+  cluster: Cluster,
+  id: number,
+  { signal, onEvent, address }: Parameters<typeof replaceNode>[2],
+): Promise<void> {
+  const { isBroker, vote } = await membershipOf(cluster, id);
+  if (vote?.isStatic !== false) return;
+  const { nodes } = await cluster.retrying(() => quorumOf(cluster));
+  // A broker tells the address itself.
+  const earlier = isBroker ? undefined : nodes.find(({ nodeId }) => nodeId === id)?.listeners[0];
+  for (; await hasDeadVote(cluster, id); await pause(cluster, signal, POLL_MS)) {
+    const { isNeeded } = await addController(cluster, id, {
+      address: address ?? earlier,
+      dryRun: false,
+      hadVote: true,
+    });
+    if (isNeeded) return onEvent({ type: 'step', text: `node ${id} has its vote again` });
+  }
+}
+
+/** Whether the voter's directory is silent, or another directory of the node has fetched since. */
+async function hasDeadVote(cluster: Cluster, id: number): Promise<boolean> {
+  const { currentVoters, observers, leaderId } = await cluster.retrying(() => quorumOf(cluster));
+  const voters = currentVoters.map(replicaOf);
+  const voter = voters.find(({ nodeId }) => nodeId === id);
+  if (voter === undefined || leaderId === id) return false;
+  const hasSuccessor = observers
+    .map(replicaOf)
+    .some((each) => each.nodeId === id && each.lastFetchMs > voter.lastFetchMs);
+  return hasSuccessor || isSilent(voter, voters);
+}
+
+async function awaitReplicas(
+  cluster: Cluster,
+  id: number,
+  { bytesPerSecond, signal, onEvent }: RunOptions,
+): Promise<void> {
+  const behind = async () => (await replicasOf(cluster, id)).filter((each) => isBehind(each, id));
+  const all = await behind();
+  if (all.length === 0) return;
+  const moves = all.map((each) => ({
+    ...each,
+    from: each.replicas.filter((other) => other !== id),
+    to: each.replicas,
+  }));
+  onEvent({ type: 'step', text: `node ${id} copies ${count(all.length, 'replica')}` });
+  try {
+    await cluster.retrying(() => throttleMoves(cluster, moves, bytesPerSecond, true));
+    for (let left = all; left.length > 0; ) {
+      await pause(cluster, signal, POLL_MS);
+      left = await behind();
+      const sizes = sizesIn(await cluster.retrying(async () => describeLogDirs(await cluster.broker(id))));
+      const missing = left.reduce(
+        (sum, each) => sum + Math.max(0, each.bytes - (sizes.get(partitionName(each)) ?? 0)),
+        0,
+      );
+      const bytes = Math.max(missing, bytesOf(all));
+      const done = Math.max(0, all.length - left.length);
+      onEvent({ type: 'progress', done, moves: all.length, copiedBytes: bytes - missing, bytes });
+    }
+  } finally {
+    await cluster.retrying(() => removeMoveThrottles(cluster, { moves, bytesPerSecond }));
+  }
+}
+
+async function replicasOf(cluster: Cluster, id: number): Promise<PartitionLayout[]> {
+  return (await readLayout(cluster)).partitions.filter(({ replicas }) => replicas.includes(id));
+}
+
+function isBehind({ leader, isr }: PartitionLayout, id: number): boolean {
+  return leader >= 0 && !isr.includes(id);
+}
+
+function namesOf(partitions: readonly PartitionLayout[]): string {
+  return someOf(partitions.map(partitionName));
+}

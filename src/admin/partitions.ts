@@ -1,0 +1,79 @@
+/** Adds partitions, elects their leaders, and deletes their records. */
+import { byTopic } from '../../protocol/by-topic.ts';
+import { ErrorCode } from '../../protocol/errors.ts';
+import { deleteRecordsRequest, deleteRecordsResponse } from '../../protocol/schema/21-delete-records.ts';
+import { createPartitionsRequest, createPartitionsResponse } from '../../protocol/schema/37-create-partitions.ts';
+import { electLeadersRequest, electLeadersResponse } from '../../protocol/schema/43-elect-leaders.ts';
+import type { Cluster, TopicPartition } from '../client/cluster.ts';
+import { errorOf, throwIfFailed } from '../client/errors.ts';
+import { groupByLeader, partitionName } from '../client/offsets.ts';
+
+const CREATE_PARTITIONS = [createPartitionsRequest, createPartitionsResponse] as const;
+const ELECT_LEADERS = [electLeadersRequest, electLeadersResponse] as const;
+const DELETE_RECORDS = [deleteRecordsRequest, deleteRecordsResponse] as const;
+
+const ElectionType = { preferred: 0, unclean: 1 } as const;
+/** For DeleteRecords, in place of an offset. */
+const HIGH_WATERMARK = -1;
+
+/** @param count how many partitions the topic has afterwards */
+export async function addPartitions(
+  cluster: Cluster,
+  name: string,
+  count: number,
+  { validateOnly = false } = {},
+): Promise<void> {
+  const topics = [{ name, count, assignments: null }];
+  const body = { topics, timeoutMs: cluster.config.requestTimeoutMs, validateOnly };
+  const { results } = await (await cluster.any()).send(CREATE_PARTITIONS, body);
+  for (const result of results) throwIfFailed(result, `topic ${name}`);
+}
+
+/**
+ * `preferred` makes the first replica the leader if it is in sync. `unclean` gives a partition without a leader any live
+ * replica, which may lack acknowledged messages. Returns a result for each partition that needed an election.
+ * @param partitions null for all
+ */
+export async function electLeaders(
+  cluster: Cluster,
+  type: keyof typeof ElectionType,
+  partitions: readonly TopicPartition[] | null,
+) {
+  const topicPartitions = partitions && byTopic(partitions).map(([topic, indexes]) => ({ topic, partitions: indexes }));
+  const body = { electionType: ElectionType[type], topicPartitions, timeoutMs: cluster.config.requestTimeoutMs };
+  const answer = await (await cluster.any()).send(ELECT_LEADERS, body);
+  throwIfFailed(answer, 'the election');
+  return answer.replicaElectionResults.flatMap(({ topic, partitionResult }) =>
+    partitionResult
+      .filter(({ errorCode }) => errorCode !== ErrorCode.ELECTION_NOT_NEEDED)
+      .map(({ partitionId: partition, ...result }) => ({
+        topic,
+        partition,
+        error: errorOf(result, partitionName({ topic, partition })),
+      })),
+  );
+}
+
+/**
+ * Deletes the records before an offset, by default all. Deletes nothing while one of the partitions has no leader. There
+ * are no retries: they would also delete what was written in the meantime. Returns the new first offsets.
+ */
+export async function deleteRecords(cluster: Cluster, partitions: readonly TopicPartition[], before = HIGH_WATERMARK) {
+  const { byLeader, leaderless } = await groupByLeader(cluster, partitions);
+  for (const error of leaderless.values()) throw error;
+  const answers = [...byLeader].map(async ([leader, led]) => {
+    const topics = byTopic(led).map(([name, indexes]) => ({
+      name,
+      partitions: indexes.map((partitionIndex) => ({ partitionIndex, offset: before })),
+    }));
+    const body = { topics, timeoutMs: cluster.config.requestTimeoutMs };
+    const answer = await cluster.toLeader(leader, led, DELETE_RECORDS, body);
+    return answer.topics.flatMap(({ name: topic, partitions: results }) =>
+      results.map(({ partitionIndex: partition, errorCode, lowWatermark: earliest }) => {
+        throwIfFailed({ errorCode }, `DeleteRecords of ${partitionName({ topic, partition })}`);
+        return { topic, partition, earliest };
+      }),
+    );
+  });
+  return (await Promise.all(answers)).flat();
+}

@@ -1,0 +1,53 @@
+/** Quotas of users, client ids and addresses (KIP-546). */
+import {
+  describeClientQuotasRequest,
+  describeClientQuotasResponse,
+} from '../../protocol/schema/48-describe-client-quotas.ts';
+import { alterClientQuotasRequest, alterClientQuotasResponse } from '../../protocol/schema/49-alter-client-quotas.ts';
+import type { Cluster } from '../client/cluster.ts';
+import { throwIfFailed } from '../client/errors.ts';
+
+const DESCRIBE_QUOTAS = [describeClientQuotasRequest, describeClientQuotasResponse] as const;
+const ALTER_QUOTAS = [alterClientQuotasRequest, alterClientQuotasResponse] as const;
+const MatchType = { EXACT: 0, DEFAULT: 1 } as const;
+
+/** Names by type: `user`, `client-id` or `ip`. Null is the default for all that have no quota of their own. */
+export type QuotaOwner = Readonly<Partial<Record<string, string | null>>>;
+
+export interface Quota {
+  readonly owner: QuotaOwner;
+  readonly values: Readonly<Record<string, number>>;
+}
+
+/** The quotas whose owner has these parts, and perhaps more. */
+export async function describeQuotas(cluster: Cluster, owner: QuotaOwner = {}): Promise<Quota[]> {
+  const components = entityOf(owner).map(({ entityType, entityName: match }) => ({
+    entityType,
+    matchType: match === null ? MatchType.DEFAULT : MatchType.EXACT,
+    match,
+  }));
+  const answer = await (await cluster.any()).send(DESCRIBE_QUOTAS, { components, strict: false });
+  throwIfFailed(answer, 'quotas');
+  return (answer.entries ?? []).map(({ entity, values }) => ({
+    owner: Object.fromEntries(entity.map(({ entityType, entityName }) => [entityType, entityName])),
+    values: Object.fromEntries(values.map(({ key, value }) => [key, value])),
+  }));
+}
+
+/** @param changes by key, such as `producer_byte_rate`. Null removes a quota. */
+export async function alterQuotas(
+  cluster: Cluster,
+  owner: QuotaOwner,
+  changes: readonly (readonly [key: string, value: number | null])[],
+): Promise<void> {
+  const ops = changes.map(([key, value]) => ({ key, value: value ?? 0, remove: value === null }));
+  const body = { entries: [{ entity: entityOf(owner), ops }], validateOnly: false };
+  const { entries } = await (await cluster.any()).send(ALTER_QUOTAS, body);
+  for (const entry of entries) throwIfFailed(entry, 'the quota');
+}
+
+function entityOf(owner: QuotaOwner) {
+  return Object.entries(owner).flatMap(([entityType, entityName]) =>
+    entityName === undefined ? [] : [{ entityType, entityName }],
+  );
+}

@@ -1,0 +1,90 @@
+/** Shows, sets and removes the throttles of replication (KIP-73), whoever has set them. */
+import type { Cluster } from '../client/cluster.ts';
+import { alterConfigs, ConfigOperation, ConfigResourceType, describeConfigs, topicConfigs } from '../client/configs.ts';
+import { RATES, throttleMoves } from './move-throttle.ts';
+import { listReassignments } from './replicas.ts';
+import { matchTopics } from './topic-patterns.ts';
+
+const { BROKER, TOPIC } = ConfigResourceType;
+const REPLICAS = ['leader.replication.throttled.replicas', 'follower.replication.throttled.replicas'] as const;
+/** `DescribeConfigsResponse.ConfigSource`: set for one broker, and for all. */
+const [OF_BROKER, OF_ALL_BROKERS] = [2, 3];
+
+/** A rate limits only the replicas that the topics list. */
+export interface Throttles {
+  /** Bytes per second that a broker sends as a leader, and receives as a follower. Broker null is the default of all. */
+  readonly brokers: {
+    readonly broker: number | null;
+    readonly leader: number | null;
+    readonly follower: number | null;
+  }[];
+  /** `partition:broker,…`, or `*` for all replicas. */
+  readonly topics: { readonly topic: string; readonly leader: string | null; readonly follower: string | null }[];
+}
+
+/** Has only the live brokers and the topics that have a throttle. */
+export function listThrottles(cluster: Cluster): Promise<Throttles> {
+  return cluster.retrying(async () => {
+    const { brokers, topics } = await cluster.metadata(null);
+    const rates: Throttles['brokers'] = [];
+    for (const broker of [null, ...brokers.map(({ nodeId }) => nodeId).sort((a, b) => a - b)]) {
+      const configs = await describeConfigs(cluster, { type: BROKER, name: `${broker ?? ''}` }, { keys: RATES });
+      const own = configs.filter(({ configSource }) => configSource === (broker === null ? OF_ALL_BROKERS : OF_BROKER));
+      const [leader = null, follower = null] = RATES.map((key) => {
+        const value = own.find(({ name }) => name === key)?.value;
+        return typeof value === 'string' ? Number(value) : null;
+      });
+      if (leader !== null || follower !== null) rates.push({ broker, leader, follower });
+    }
+    const names = topics.flatMap(({ name }) => name ?? []).sort();
+    const link = await cluster.any();
+    const leaders = await topicConfigs(link, names, REPLICAS[0]);
+    const followers = await topicConfigs(link, names, REPLICAS[1]);
+    const lists = names.map((topic) => ({
+      topic,
+      leader: leaders.get(topic) || null,
+      follower: followers.get(topic) || null,
+    }));
+    return { brokers: rates, topics: lists.filter(({ leader, follower }) => leader !== null || follower !== null) };
+  });
+}
+
+/**
+ * Gives all live brokers the rate. It applies to the moves in progress, and to all replicas of the topics that match a
+ * pattern. Returns what it applies to.
+ */
+export async function setThrottle(
+  cluster: Cluster,
+  wish: { readonly bytesPerSecond: number; readonly topics: readonly string[]; readonly dryRun: boolean },
+) {
+  const { bytesPerSecond, dryRun } = wish;
+  const topics = wish.topics.length === 0 ? [] : (await matchTopics(cluster, wish.topics)).map(({ name }) => name);
+  const brokers = (await cluster.metadata([])).brokers.map(({ nodeId }) => nodeId).sort((a, b) => a - b);
+  const ongoing = await cluster.retrying(() => listReassignments(cluster));
+  for (const id of brokers) await write(cluster, BROKER, `${id}`, `${bytesPerSecond}`, dryRun);
+  for (const topic of topics) await write(cluster, TOPIC, topic, '*', dryRun);
+  const moves = ongoing.map((each) => ({ ...each, from: each.origin, to: each.target }));
+  if (!dryRun) await cluster.retrying(() => throttleMoves(cluster, moves, bytesPerSecond));
+  return { bytesPerSecond, brokers, topics, moves: moves.length };
+}
+
+/** Removes all throttles, or with patterns only the lists of these topics. Returns what it removes. */
+export async function removeThrottles(
+  cluster: Cluster,
+  wish: { readonly topics: readonly string[]; readonly dryRun: boolean },
+): Promise<Throttles> {
+  const chosen = new Set((await matchTopics(cluster, wish.topics)).map(({ name }) => name));
+  const all = await listThrottles(cluster);
+  const brokers = wish.topics.length === 0 ? all.brokers : [];
+  const topics = all.topics.filter(({ topic }) => chosen.has(topic));
+  for (const { topic } of topics) await write(cluster, TOPIC, topic, null, wish.dryRun);
+  for (const { broker } of brokers) await write(cluster, BROKER, `${broker ?? ''}`, null, wish.dryRun);
+  return { brokers, topics };
+}
+
+/** Sets the configs for both directions. A null value deletes them. */
+function write(cluster: Cluster, type: number, name: string, value: string | null, validateOnly: boolean) {
+  const configOperation = value === null ? ConfigOperation.DELETE : ConfigOperation.SET;
+  const changes = (type === BROKER ? RATES : REPLICAS).map((key) => ({ name: key, value, configOperation }));
+  return cluster.retrying(() => alterConfigs(cluster, { type, name }, changes, { validateOnly }));
+}

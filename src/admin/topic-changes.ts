@@ -1,0 +1,258 @@
+/**
+ * Changes the replicas, partitions and configs of many topics. `min.insync.replicas` follows the replicas: it falls before
+ * they move, and rises when the new ones are in sync, so that producers with acks=all never fail.
+ */
+
+import { KafkaError } from '../../protocol/errors.ts';
+import type { SystemTopics } from '../broker/config/system-topics.ts';
+import type { Cluster } from '../client/cluster.ts';
+import { alterConfigs, ConfigOperation, ConfigResourceType, describeConfigs } from '../client/configs.ts';
+import { unlessDeleted } from '../client/errors.ts';
+import { awaitEarlierMoves, type RunOptions, runMoves } from './balance.ts';
+import { MIN_ISR } from './health/partition-health.ts';
+import { readLayout } from './layout.ts';
+import type { Transfer } from './moves.ts';
+import { addPartitions } from './partitions.ts';
+import { replicasFor } from './replicas.ts';
+import { matchTopics, type NamedTopic } from './topic-patterns.ts';
+
+/** `DescribeConfigsResponse.ConfigSource`. */
+const SET_ON_TOPIC = 1;
+/** How long a broker's metadata may lag behind the controller's. */
+const METADATA_LAG_MS = 10_000;
+
+export interface TopicWish {
+  /** Names or patterns. */
+  readonly topics: readonly string[];
+  readonly partitions?: number | undefined;
+  readonly replicationFactor?: number | undefined;
+  /** Null resets a config. A `min.insync.replicas` here wins over the one that would follow the replicas. */
+  readonly configs: Readonly<Record<string, string | null>>;
+}
+
+interface Change<Value> {
+  readonly from: Value;
+  readonly to: Value;
+}
+
+/** Null where nothing changes. */
+export interface TopicChange {
+  readonly topic: string;
+  readonly partitions: Change<number> | null;
+  /** `from` is the number of the partition that is furthest from `to`. */
+  readonly replicationFactor: Change<number> | null;
+  /** The values on the topic itself; null if it inherits one. */
+  readonly configs: (Change<string | null> & { readonly name: string })[];
+}
+
+/** The values of `min.insync.replicas` that are in effect, inherited or not. */
+interface MinIsr {
+  readonly before: number;
+  /** While the replicas move. */
+  readonly during: number;
+  readonly after: number;
+  /** The topic's own config before; null if it has none. */
+  readonly own: string | null;
+}
+
+export interface TopicPlan {
+  /** Sorted by name. Also has the topics that need no change. */
+  readonly topics: TopicChange[];
+  readonly moves: Transfer[];
+  readonly minIsrs: ReadonlyMap<string, MinIsr>;
+}
+
+/** Lets the cluster check each change, so that none begins if one is wrong. */
+export async function planTopicChanges(cluster: Cluster, wish: TopicWish): Promise<TopicPlan> {
+  const { partitions: count, replicationFactor: factor } = wish;
+  const matched = await matchTopics(cluster, wish.topics);
+  const moves = factor === undefined ? [] : await movesFor(cluster, matched, factor);
+  const topics: TopicChange[] = [];
+  const minIsrs = new Map<string, MinIsr>();
+  for (const { name, partitions } of matched) {
+    const sizes = moves.filter(({ topic }) => topic === name).map(({ from }) => from.length);
+    const { configs, minIsr } = await configsFor(cluster, name, wish, sizes);
+    const isGrowing = count !== undefined && count !== partitions.length;
+    if (isGrowing) await cluster.retrying(() => addPartitions(cluster, name, count, { validateOnly: true }));
+    await writeConfigs(cluster, name, configs, true);
+    const [furthest] = sizes.sort((a, b) => Math.abs(b - factor!) - Math.abs(a - factor!));
+    topics.push({
+      topic: name,
+      partitions: isGrowing ? { from: partitions.length, to: count } : null,
+      replicationFactor: furthest === undefined ? null : { from: furthest, to: factor! },
+      configs,
+    });
+    if (minIsr !== undefined) minIsrs.set(name, minIsr);
+  }
+  return { topics, moves, minIsrs };
+}
+
+/** Throws INVALID_REQUEST if the plan would damage a system topic. Its replicas may change. */
+export function refuseSystemTopicChanges({ topics }: TopicPlan, systemTopics: SystemTopics): void {
+  for (const { topic, partitions, configs } of topics) {
+    if (partitions !== null) systemTopics.refuse(topic, 'adding partitions');
+    systemTopics.refuseConfigs(
+      topic,
+      configs.map(({ name, to }) => ({ name, value: to })),
+    );
+  }
+}
+
+/**
+ * Changes the replicas first, so that new partitions get their number. After an abort or a failure, no topic keeps the
+ * `min.insync.replicas` that was lowered for its moves. Topics that are deleted meanwhile are skipped. Repeating the call
+ * continues the work.
+ * @param planned the plan for `wish`. It is made again if earlier moves of its topics must end first
+ */
+export async function changeTopics(
+  cluster: Cluster,
+  wish: TopicWish,
+  planned: TopicPlan,
+  options: RunOptions,
+): Promise<void> {
+  const names = new Set(planned.topics.map(({ topic }) => topic));
+  const hasWaited =
+    wish.replicationFactor !== undefined &&
+    (await awaitEarlierMoves(cluster, options, ({ topic }) => names.has(topic)));
+  const { topics, moves, minIsrs } = hasWaited ? await planTopicChanges(cluster, wish) : planned;
+  const lowered = new Map([...minIsrs].filter(([, { before, during }]) => during < before));
+  let lacking: string[];
+  try {
+    for (const [topic, { during }] of lowered) await lowerMinIsr(cluster, topic, during).catch(unlessDeleted);
+    // Earlier moves may be those of a killed command, which has left its throttles.
+    if (moves.length > 0 || hasWaited) await runMoves(cluster, moves, { ...options, mayResize: true });
+    lacking = await topicsLackingReplicas(cluster, minIsrs);
+    for (const { topic, partitions, configs } of topics) {
+      options.signal.throwIfAborted();
+      const minIsr = lowered.get(topic);
+      const restored =
+        minIsr !== undefined && !configs.some(({ name }) => name === MIN_ISR)
+          ? [{ name: MIN_ISR, to: minIsr.own }]
+          : [];
+      const isLacking = lacking.includes(topic);
+      const safe = [...configs, ...restored].filter(({ name }) => name !== MIN_ISR || !isLacking);
+      await writeConfigs(cluster, topic, safe).catch(unlessDeleted);
+      lowered.delete(topic);
+      if (partitions !== null) await addPartitions(cluster, topic, partitions.to).catch(unlessDeleted);
+    }
+  } catch (failure) {
+    for (const [topic, { own }] of lowered)
+      await writeConfigs(cluster, topic, [{ name: MIN_ISR, to: own }]).catch(unlessDeleted);
+    throw failure;
+  }
+  if (lacking.length === 0) return;
+  const advice = 'Repeat the change when their replicas are in sync.';
+  const message = `${MIN_ISR} of ${lacking.join(', ')} was not raised, because producers would fail. ${advice}`;
+  throw new KafkaError('NOT_ENOUGH_REPLICAS', message);
+}
+
+/** With fewer replicas, one of them may still be missing. With three or more, two have each acknowledged record. */
+export function followingMinIsr(present: number, factor: number, isShrinking: boolean): number {
+  return Math.max(factor >= 3 ? 2 : 1, isShrinking ? Math.min(present, factor - 1) : present);
+}
+
+/** All topics are placed together, so that many small ones do not all get the same brokers. */
+async function movesFor(cluster: Cluster, topics: readonly NamedTopic[], factor: number): Promise<Transfer[]> {
+  const names = new Set(topics.map(({ name }) => name));
+  const layout = await readLayout(cluster);
+  const changing = layout.partitions.filter(({ topic, replicas }) => names.has(topic) && replicas.length !== factor);
+  const leaderless = changing.find(({ leader }) => leader < 0);
+  if (leaderless !== undefined) {
+    const message = `partition ${leaderless.partition} of ${leaderless.topic} has no leader; \`samsa cluster\` says what to do`;
+    throw new KafkaError('LEADER_NOT_AVAILABLE', message);
+  }
+  const brokers = layout.brokers.flatMap(({ id: nodeId, rack, state, isClosed = false }) =>
+    state === 'up' ? [{ nodeId, rack, isClosed }] : [],
+  );
+  // Replicas that are out of sync are dropped first.
+  const ordered = changing.map(({ replicas, isr }) =>
+    replicas.length < factor
+      ? replicas
+      : replicas.toSorted((a, b) => Number(isr.includes(b)) - Number(isr.includes(a))),
+  );
+  const targets = replicasFor(ordered, brokers, factor);
+  return changing.map(({ topic, partition, replicas: from, bytes }, at) => ({
+    topic,
+    partition,
+    from,
+    to: targets[at]!,
+    bytes: bytes * Math.max(0, factor - from.length),
+  }));
+}
+
+/** @param sizes the present numbers of replicas of the partitions that move */
+async function configsFor(cluster: Cluster, topic: string, wish: TopicWish, sizes: readonly number[]) {
+  const { replicationFactor: factor } = wish;
+  const wanted = new Map(Object.entries(wish.configs));
+  if (factor === undefined && wanted.size === 0) return { configs: [] };
+  const resource = { type: ConfigResourceType.TOPIC, name: topic };
+  const described = await cluster.retrying(
+    () => describeConfigs(cluster, resource, { keys: [MIN_ISR, ...wanted.keys()] }),
+    METADATA_LAG_MS,
+  );
+  const ownValue = (key: string): string | null =>
+    described.find(({ name, configSource }) => name === key && configSource === SET_ON_TOPIC)?.value ?? null;
+  const { value, synonyms = [] } = described.find(({ name }) => name === MIN_ISR) ?? {};
+  const before = Number(value ?? 1);
+  if (factor !== undefined && !wanted.has(MIN_ISR)) {
+    const isShrinking = sizes.some((size) => size > factor);
+    const following = followingMinIsr(before, factor, isShrinking);
+    if (following !== before) wanted.set(MIN_ISR, `${following}`);
+  }
+  const inherited = synonyms.find(({ source }) => source !== SET_ON_TOPIC)?.value ?? 1;
+  const after = wanted.has(MIN_ISR) ? Number(wanted.get(MIN_ISR) ?? inherited) : before;
+  // A leader asks for at most as many replicas as it has, and new ones count before they are in sync.
+  const during = sizes.reduce((least, size) => Math.min(least, size), Math.min(before, after));
+  const configs = [...wanted].map(([name, to]) => ({ name, from: ownValue(name), to }));
+  return {
+    configs: configs.filter(({ from, to }) => from !== to),
+    minIsr: { before, during, after, own: ownValue(MIN_ISR) },
+  };
+}
+
+async function writeConfigs(
+  cluster: Cluster,
+  topic: string,
+  values: readonly { readonly name: string; readonly to: string | null }[],
+  validateOnly = false,
+): Promise<void> {
+  if (values.length === 0) return;
+  const { SET, DELETE } = ConfigOperation;
+  const changes = values.map(({ name, to }) => ({ name, value: to, configOperation: to === null ? DELETE : SET }));
+  const resource = { type: ConfigResourceType.TOPIC, name: topic };
+  await cluster.retrying(() => alterConfigs(cluster, resource, changes, { validateOnly }), METADATA_LAG_MS);
+}
+
+/** Waits until each broker has the value: Apache Kafka applies new replicas before configs that arrive with them. */
+async function lowerMinIsr(cluster: Cluster, topic: string, value: number): Promise<void> {
+  await writeConfigs(cluster, topic, [{ name: MIN_ISR, to: `${value}` }]);
+  const resource = { type: ConfigResourceType.TOPIC, name: topic };
+  await cluster.retrying(async () => {
+    for (const { nodeId } of (await cluster.metadata([])).brokers) {
+      const [config] = await describeConfigs(cluster, resource, { keys: [MIN_ISR], nodeId });
+      if (config?.value === `${value}`) continue;
+      throw new KafkaError('REQUEST_TIMED_OUT', `broker ${nodeId} does not have the new ${MIN_ISR} of ${topic}`);
+    }
+  });
+}
+
+/** The topics whose `min.insync.replicas` is to rise above the replicas in sync. Waits a little for replicas that just moved. */
+async function topicsLackingReplicas(cluster: Cluster, minIsrs: TopicPlan['minIsrs']): Promise<string[]> {
+  const rising = [...minIsrs].flatMap(([topic, { during, after }]) => (after > during ? [topic] : []));
+  let lacking: string[] = [];
+  if (rising.length === 0) return lacking;
+  const lack = new KafkaError('NOT_ENOUGH_REPLICAS', 'too few replicas are in sync');
+  const check = async (): Promise<void> => {
+    const { topics } = await cluster.metadata(rising);
+    lacking = topics.flatMap(({ name, partitions }) => {
+      const { after } = minIsrs.get(name!)!;
+      const isShort = partitions.some((each) => each.isrNodes.length < Math.min(after, each.replicaNodes.length));
+      return isShort ? [name!] : [];
+    });
+    if (lacking.length > 0) throw lack;
+  };
+  await cluster.retrying(check, Math.min(METADATA_LAG_MS, cluster.config.apiTimeoutMs)).catch((failure) => {
+    if (failure !== lack) throw failure;
+  });
+  return lacking;
+}

@@ -1,0 +1,78 @@
+/** Chooses topics and partitions by patterns such as `orders*`. */
+import { KafkaError } from '../../protocol/errors.ts';
+import type { Cluster, TopicMetadata, TopicPartition } from '../client/cluster.ts';
+import { throwIfFailed } from '../client/errors.ts';
+
+export type NamedTopic = TopicMetadata & { readonly name: string };
+export type ChosenPartition = TopicPartition & TopicMetadata['partitions'][number];
+
+/** Each is matched against every topic. */
+const MAX_GLOBS = 100;
+
+export interface PartitionChoice {
+  /** Names or patterns. Empty for all topics, internal ones included. */
+  readonly topics: readonly string[];
+  /** Only this partition of each topic. */
+  readonly partition?: number | undefined;
+}
+
+/**
+ * `*` stands for any characters, but not for a leading underscore: `*` must not change `__consumer_offsets` or `_schemas`.
+ * A regular expression could take exponential time for a pattern with many stars.
+ */
+export function globMatcher(pattern: string): (name: string) => boolean {
+  // Each part in the middle consumes a character, so a match takes no more steps than the name has characters.
+  const [first = '', ...rest] = pattern.split(/\*+/);
+  const last = rest.pop();
+  return (name) => {
+    if (last === undefined) return name === pattern;
+    if (!name.startsWith(first) || (first === '' && name.startsWith('_'))) return false;
+    let at = first.length;
+    for (const part of rest) {
+      const found = name.indexOf(part, at);
+      if (found < 0) return false;
+      at = found + part.length;
+    }
+    return name.length - last.length >= at && name.endsWith(last);
+  };
+}
+
+/** Sorted by name. No patterns mean all topics. Rejects with UNKNOWN_TOPIC_OR_PARTITION if a pattern matches nothing. */
+export async function matchTopics(cluster: Cluster, patterns: readonly string[]): Promise<NamedTopic[]> {
+  const wanted = new Set(patterns);
+  const globs = [...wanted].filter((pattern) => pattern.includes('*'));
+  if (globs.length > MAX_GLOBS) {
+    throw new KafkaError('INVALID_REQUEST', `at most ${MAX_GLOBS} topic patterns may contain *, found ${globs.length}`);
+  }
+  const needsAll = patterns.length === 0 || globs.length > 0;
+  const { topics } = await cluster.retrying(() => cluster.metadata(needsAll ? null : [...wanted]));
+  const named = topics.map((topic) => ({ ...topic, name: topic.name ?? '' }));
+  const matchers = new Map(globs.map((glob) => [glob, globMatcher(glob)]));
+  const names = named.map(({ name }) => name);
+  const existing = new Set(names);
+  const unmatched = [...wanted].find((pattern) => {
+    const matches = matchers.get(pattern);
+    return matches === undefined ? !existing.has(pattern) : !names.some(matches);
+  });
+  if (unmatched !== undefined) throw new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `no topic matches ${unmatched}`);
+  const tests = [...matchers.values(), (name: string) => wanted.size === 0 || wanted.has(name)];
+  const chosen = named.filter(({ name }) => tests.some((matches) => matches(name)));
+  for (const topic of chosen) throwIfFailed(topic, `topic ${topic.name}`);
+  return chosen.sort((a, b) => (a.name < b.name ? -1 : 1));
+}
+
+/** Sorted by topic and partition. Rejects with UNKNOWN_TOPIC_OR_PARTITION if no chosen topic has the partition. */
+export async function matchPartitions(cluster: Cluster, choice: PartitionChoice): Promise<ChosenPartition[]> {
+  const { topics, partition } = choice;
+  if (partition !== undefined && topics.length === 0) {
+    throw new KafkaError('INVALID_REQUEST', 'a partition needs a topic');
+  }
+  const chosen = (await matchTopics(cluster, topics)).flatMap(({ name, partitions }) =>
+    partitions
+      .filter(({ partitionIndex }) => partitionIndex === (partition ?? partitionIndex))
+      .map((each) => ({ ...each, topic: name, partition: each.partitionIndex }))
+      .sort((a, b) => a.partition - b.partition),
+  );
+  if (chosen.length > 0 || partition === undefined) return chosen;
+  throw new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `${topics.join(', ')} has no partition ${partition}`);
+}

@@ -1,0 +1,62 @@
+/** Users that log in with SCRAM. */
+import { type ScramMechanism, saltPasswordAside, scramMechanisms } from '../../protocol/sasl/scram.ts';
+import {
+  describeUserScramCredentialsRequest,
+  describeUserScramCredentialsResponse,
+} from '../../protocol/schema/50-describe-user-scram-credentials.ts';
+import {
+  alterUserScramCredentialsRequest,
+  alterUserScramCredentialsResponse,
+} from '../../protocol/schema/51-alter-user-scram-credentials.ts';
+import type { Encodable } from '../../protocol/schema/table.ts';
+import type { Cluster } from '../client/cluster.ts';
+import { throwIfFailed } from '../client/errors.ts';
+
+const DESCRIBE_USERS = [describeUserScramCredentialsRequest, describeUserScramCredentialsResponse] as const;
+const ALTER_USERS = [alterUserScramCredentialsRequest, alterUserScramCredentialsResponse] as const;
+const SALT_BYTES = 16;
+
+export interface User {
+  readonly name: string;
+  readonly credentials: readonly { readonly mechanism: string; readonly iterations: number }[];
+}
+
+export async function describeUsers(cluster: Cluster): Promise<User[]> {
+  const answer = await (await cluster.any()).send(DESCRIBE_USERS, { users: null });
+  throwIfFailed(answer, 'users');
+  const names = new Map<number, string>(scramMechanisms.map(({ type, name }) => [type, name]));
+  return answer.results.map(({ user: name, credentialInfos }) => ({
+    name,
+    credentials: credentialInfos.map(({ mechanism, iterations }) => ({
+      mechanism: names.get(mechanism) ?? String(mechanism),
+      iterations,
+    })),
+  }));
+}
+
+/** Creates the user if necessary. The broker gets a salted hash, never the password. */
+export async function setPassword(
+  cluster: Cluster,
+  name: string,
+  password: string,
+  mechanism: ScramMechanism,
+  iterations: number = mechanism.minIterations,
+): Promise<void> {
+  const salt = cluster.ports.random.bytes(SALT_BYTES);
+  const saltedPassword = await saltPasswordAside(mechanism, password, salt, iterations);
+  const upsertion = { name, mechanism: mechanism.type, iterations, salt, saltedPassword };
+  await alterUsers(cluster, { deletions: [], upsertions: [upsertion] });
+}
+
+/** Rejects with RESOURCE_NOT_FOUND if the user has no password for the mechanism. */
+export function removePassword(cluster: Cluster, name: string, { type }: ScramMechanism): Promise<void> {
+  return alterUsers(cluster, { deletions: [{ name, mechanism: type }], upsertions: [] });
+}
+
+async function alterUsers(
+  cluster: Cluster,
+  changes: Encodable<typeof alterUserScramCredentialsRequest>,
+): Promise<void> {
+  const { results } = await (await cluster.any()).send(ALTER_USERS, changes);
+  for (const result of results) throwIfFailed(result, `user ${result.user}`);
+}

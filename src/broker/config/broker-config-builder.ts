@@ -1,0 +1,103 @@
+/** Makes the `BrokerConfig` from parsed settings, and runs the checks that span several keys. */
+import { hostname } from 'node:os';
+import { resolve } from 'node:path';
+import { ConfigError } from '../../common/config/config-error.ts';
+import { ACTED_ON } from './acted-on.ts';
+import { type BrokerConfig, type PlainFields, STRUCTURED, type StructuredFields } from './broker-config.ts';
+import { checkLimits } from './cross-checks.ts';
+import { parseHttpListeners } from './listeners/http-listeners.ts';
+import { buildListeners } from './listeners/listener-config.ts';
+import { quorumConfig } from './quorum-config.ts';
+import { httpAuthentication } from './security/http-authentication.ts';
+import type { Settings } from './settings.ts';
+import { checkLocalRetention } from './tiered-storage.ts';
+import { topicTexts } from './topic-config.ts';
+import { splitList } from './value.ts';
+
+const structuredKeys: ReadonlySet<string> = new Set(STRUCTURED);
+const PLAIN_FIELDS = ACTED_ON.filter((key) => !structuredKeys.has(key)).map((key) => [camelCase(key), key] as const);
+
+/**
+ * Throws `ConfigError` for the first mistake.
+ * @param authenticates false only for a `StorageConfig`
+ */
+export function buildBrokerConfig(settings: Settings, clusterId: string | null, authenticates = true): BrokerConfig {
+  const plain = plainFields(settings);
+  checkLimits(plain, settings);
+  checkLocalRetention(settings, topicTexts(settings));
+  const logDirs = logDirectories(settings);
+  const ownDir = settings.text('metadata.log.dir');
+  const metadataLogDir = ownDir ? resolve(ownDir) : logDirs[0]!;
+  const quorum = quorumConfig(settings);
+  const listeners = buildListeners(settings, quorum, hostname, authenticates);
+  const httpListeners = parseHttpListeners(splitList(settings.text('http.listeners') ?? ''));
+  const ofRegistry = splitList(settings.text('schema.registry.listeners') ?? '');
+  const hasRegistry = quorum.roles.broker && plain.schemaRegistry !== 'off';
+  const schemaRegistryListeners = hasRegistry ? parseHttpListeners(ofRegistry, 'schema.registry.listeners') : [];
+  const servesHttp = httpListeners.length + schemaRegistryListeners.length > 0;
+  const structured: StructuredFields = {
+    ...quorum,
+    ...listeners,
+    httpListeners,
+    schemaRegistryListeners,
+    httpAuthentication: servesHttp && authenticates ? httpAuthentication(settings, listeners) : null,
+    logDirs: quorum.roles.broker ? logDirs : [metadataLogDir],
+    cordonedLogDirs: cordonedLogDirectories(settings, logDirs),
+    metadataLogDir,
+    maxConnectionsPerIpOverrides: connectionOverrides(settings),
+    clusterId,
+  };
+  return Object.freeze({
+    ...plain,
+    ...structured,
+    settings,
+    get: (key: string) => settings.value(key),
+    original: (key: string) => settings.originals.get(key),
+  });
+}
+
+function plainFields(settings: Settings): PlainFields {
+  const fields = PLAIN_FIELDS.map(([field, key]) => [field, settings.value(key)]);
+  // The cast is safe: names and values come from the same catalogue.
+  return Object.fromEntries(fields) as PlainFields;
+}
+
+function camelCase(key: string): string {
+  return key.replace(/\.([a-z])/g, (_, letter: string) => letter.toUpperCase());
+}
+
+/** `*` means all. */
+function cordonedLogDirectories(settings: Settings, logDirs: readonly string[]): readonly string[] {
+  const entries = splitList(settings.text('cordoned.log.dirs') ?? '');
+  if (entries.length === 1 && entries[0] === '*') return logDirs;
+  const cordoned = entries.map((entry) => resolve(entry));
+  const unknown = entries.filter((_, i) => !logDirs.includes(cordoned[i]!));
+  if (unknown.length === 0) return cordoned;
+  throw new ConfigError(
+    `All entries in cordoned.log.dirs must be present in log.dirs or log.dir. Missing entries : ${unknown.join(', ')}`,
+  );
+}
+
+function logDirectories(settings: Settings): string[] {
+  const key = settings.text('log.dirs') ? 'log.dirs' : 'log.dir';
+  const directories = splitList(settings.text(key) ?? '').map((directory) => resolve(directory));
+  const twice = directories.find((directory, index) => directories.indexOf(directory) < index);
+  if (twice !== undefined) throw new ConfigError(`${key} names the directory ${twice} twice.`);
+  return directories;
+}
+
+function connectionOverrides(settings: Settings): Map<string, number> {
+  const key = 'max.connections.per.ip.overrides';
+  const overrides = new Map<string, number>();
+  for (const entry of splitList(settings.text(key) ?? '')) {
+    const at = entry.lastIndexOf(':');
+    const limit = Number(entry.slice(at + 1));
+    if (at < 1 || !/^\d+$/.test(entry.slice(at + 1).trim())) {
+      throw new ConfigError(
+        `${key}: ${entry} is not allowed. Write host:limit,host:limit … with whole numbers as limits.`,
+      );
+    }
+    overrides.set(entry.slice(0, at).trim(), limit);
+  }
+  return overrides;
+}

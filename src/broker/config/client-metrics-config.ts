@@ -1,0 +1,98 @@
+/** Client metrics subscriptions (KIP-714): which clients push which metrics, and how often. */
+import { KafkaError } from '../../../protocol/errors.ts';
+import { InvalidValueError } from '../../common/config/config-error.ts';
+import { clientMetricsKeys } from './catalogue/client-metrics.ts';
+import type { ConfigKey } from './catalogue/key.ts';
+import { PatternError, type PatternMatcher } from './pattern-matcher.ts';
+import { parseValue, splitList } from './value.ts';
+
+const catalogue: ReadonlyMap<string, ConfigKey> = new Map(Object.entries(clientMetricsKeys));
+
+export const SHORTEST_PUSH_INTERVAL_MS = 100;
+export const LONGEST_PUSH_INTERVAL_MS = 3_600_000;
+
+/** The client attributes that a subscription can match. */
+export const CLIENT_SELECTORS = [
+  'client_instance_id',
+  'client_id',
+  'client_software_name',
+  'client_software_version',
+  'client_source_address',
+  'client_source_port',
+] as const;
+export type ClientSelector = (typeof CLIENT_SELECTORS)[number];
+
+export interface ClientMetricsSubscription {
+  readonly intervalMs: number;
+  /** Prefixes of metric names. `*` becomes '', which matches all names. */
+  readonly metrics: readonly string[];
+  /** Java patterns, each of which must match the whole value. */
+  readonly match: ReadonlyMap<ClientSelector, string>;
+}
+
+export function clientMetricsCatalogue(): ReadonlyMap<string, ConfigKey> {
+  return catalogue;
+}
+
+/** Fills in defaults. Throws `KafkaError` for a malformed `match`. Its patterns are not compiled. */
+export function clientMetricsSubscription(configs: ReadonlyMap<string, string>): ClientMetricsSubscription {
+  const text = (name: keyof typeof clientMetricsKeys): string => configs.get(name) ?? clientMetricsKeys[name].default;
+  const metrics = splitList(text('metrics'));
+  return {
+    intervalMs: Number(text('interval.ms')),
+    metrics: metrics.includes('*') ? [''] : metrics,
+    match: matchingPatterns(splitList(text('match'))),
+  };
+}
+
+/** Throws `KafkaError` INVALID_REQUEST or INVALID_CONFIG with Kafka's message. See also `validateMatchPatterns`. */
+export function validateClientMetricsConfigs(configs: ReadonlyMap<string, string>): void {
+  for (const [name, text] of configs) {
+    const key = catalogue.get(name);
+    if (key === undefined) throw new KafkaError('INVALID_REQUEST', `Unknown client metrics configuration: ${name}`);
+    try {
+      parseValue(name, key, text);
+    } catch (cause) {
+      if (!(cause instanceof InvalidValueError)) throw cause;
+      throw new KafkaError('INVALID_CONFIG', cause.kafkaMessage, { cause });
+    }
+  }
+  const { intervalMs } = clientMetricsSubscription(configs);
+  if (intervalMs < SHORTEST_PUSH_INTERVAL_MS || intervalMs > LONGEST_PUSH_INTERVAL_MS) {
+    throw new KafkaError(
+      'INVALID_REQUEST',
+      `Invalid value ${intervalMs} for interval.ms, interval must be between ${SHORTEST_PUSH_INTERVAL_MS} and ${LONGEST_PUSH_INTERVAL_MS} (1 hour)`,
+    );
+  }
+}
+
+/** Compiles the patterns of a `match` config, which the controller cannot wait for. Rejects with `KafkaError`. */
+export async function validateMatchPatterns(value: string, match: PatternMatcher): Promise<void> {
+  for (const text of splitList(value)) {
+    try {
+      await match(matchingPattern(text)[1], []);
+    } catch (cause) {
+      if (!(cause instanceof PatternError)) throw cause;
+      if (cause.code === 'BUSY') throw new KafkaError('REQUEST_TIMED_OUT', cause.message, { cause });
+      throw illegalPattern(text, cause);
+    }
+  }
+}
+
+function matchingPatterns(patterns: readonly string[]): ReadonlyMap<ClientSelector, string> {
+  return new Map(patterns.map(matchingPattern));
+}
+
+/** Java's `split` drops empty parts at the end. */
+const NAME_AND_PATTERN = /^([^=]*)=([^=]+)=*$/;
+
+function matchingPattern(text: string): [ClientSelector, string] {
+  const [, name, pattern] = NAME_AND_PATTERN.exec(text) ?? [];
+  const selector = CLIENT_SELECTORS.find((known) => known === name?.trim());
+  if (selector === undefined) throw illegalPattern(text);
+  return [selector, pattern!.trim()];
+}
+
+function illegalPattern(text: string, cause?: unknown): KafkaError {
+  return new KafkaError('INVALID_CONFIG', `Illegal client matching pattern: ${text}`, { cause });
+}

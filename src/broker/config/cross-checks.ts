@@ -1,0 +1,135 @@
+import { ConfigError } from '../../common/config/config-error.ts';
+import { checkAssignors } from './assignors.ts';
+import type { PlainFields } from './broker-config.ts';
+import { authorizerConfig } from './security/authorizer-config.ts';
+import type { Settings } from './settings.ts';
+import { splitList } from './value.ts';
+
+const LEAST_DEDUPE_BYTES = 1024 ** 2;
+/** The only class of Apache Kafka for `replica.selector.class`. */
+const RACK_AWARE_SELECTOR = 'org.apache.kafka.common.replica.RackAwareReplicaSelector';
+
+/** Checks that span several keys, and refuses settings that Samsa does not support yet. Throws `ConfigError`. */
+export function checkLimits(config: PlainFields, settings: Settings): void {
+  checkNodeId(config.nodeId, settings);
+  checkSecurity(settings);
+  checkTimes(settings);
+  checkAssignors(settings);
+  checkShareLimits(settings);
+  const { queuedMaxRequestBytes, socketRequestMaxBytes } = config;
+  if (queuedMaxRequestBytes > 0 && queuedMaxRequestBytes < socketRequestMaxBytes) {
+    throw new ConfigError(
+      `queued.max.request.bytes=${queuedMaxRequestBytes} must be at least socket.request.max.bytes ` +
+        `(${socketRequestMaxBytes}), or -1 for Samsa's own bound.`,
+    );
+  }
+  if (
+    config.maxConnectionsPerIp === 0 &&
+    splitList(settings.text('max.connections.per.ip.overrides') ?? '').length === 0
+  ) {
+    throw new ConfigError(
+      'max.connections.per.ip=0 refuses every connection; it is allowed only with max.connections.per.ip.overrides.',
+    );
+  }
+  if (config.groupMinSessionTimeoutMs > config.groupMaxSessionTimeoutMs) {
+    throw new ConfigError(
+      `group.min.session.timeout.ms=${config.groupMinSessionTimeoutMs} must not be above ` +
+        `group.max.session.timeout.ms (${config.groupMaxSessionTimeoutMs}).`,
+    );
+  }
+  if (config.replicaFetchWaitMaxMs > config.replicaLagTimeMaxMs) {
+    throw new ConfigError(
+      `replica.fetch.wait.max.ms=${config.replicaFetchWaitMaxMs} must not be above replica.lag.time.max.ms ` +
+        `(${config.replicaLagTimeMaxMs}), or followers of quiet partitions leave the ISR.`,
+    );
+  }
+  if (config.replicaSelectorClass && config.replicaSelectorClass !== RACK_AWARE_SELECTOR) {
+    throw new ConfigError(
+      `replica.selector.class=${config.replicaSelectorClass} is not known. Samsa has Kafka's own selector, ` +
+        `${RACK_AWARE_SELECTOR}; set that, or remove the key.`,
+    );
+  }
+  const notAnOrigin = config.accessControlAllowOrigin.find((entry) => entry !== '*' && !isOrigin(entry));
+  if (notAnOrigin !== undefined) {
+    throw new ConfigError(
+      `access.control.allow.origin: ${notAnOrigin} is not understood; write http://host:port as a browser shows it, ` +
+        'without a path, or * for every page.',
+    );
+  }
+  const codecs = {
+    'offsets.topic.compression.codec': config.offsetsTopicCompressionCodec,
+    'share.coordinator.state.topic.compression.codec': config.shareCoordinatorStateTopicCompressionCodec,
+  };
+  for (const [key, codec] of Object.entries(codecs)) {
+    if (codec >= 0 && codec <= 4) continue;
+    throw new ConfigError(
+      `${key}=${codec} is not allowed. Allowed are 0 (none), 1 (gzip), 2 (snappy), 3 (lz4) and 4 (zstd).`,
+    );
+  }
+  const { logCleanerThreads, logCleanerDedupeBufferSize } = config;
+  if (config.logCleanerEnable && logCleanerThreads < 1) {
+    throw new ConfigError('log.cleaner.threads must be at least 1; log.cleaner.enable=false turns compaction off.');
+  }
+  if (config.logCleanerEnable && logCleanerDedupeBufferSize / logCleanerThreads <= LEAST_DEDUPE_BYTES) {
+    throw new ConfigError(
+      `log.cleaner.dedupe.buffer.size=${logCleanerDedupeBufferSize} must be above 1 MiB for each of log.cleaner.threads ` +
+        `(${logCleanerThreads}).`,
+    );
+  }
+  const [minimum, maximum] = ['log.cleaner.min.compaction.lag.ms', 'log.cleaner.max.compaction.lag.ms'] as const;
+  if (Number(settings.value(minimum)) > Number(settings.value(maximum))) {
+    throw new ConfigError(
+      `${minimum}=${settings.text(minimum)} must not be above ${maximum} (${settings.text(maximum)}).`,
+    );
+  }
+}
+
+function isOrigin(text: string): boolean {
+  return /^https?:[^*]+$/.test(text) && URL.canParse(text) && new URL(text).origin === text;
+}
+
+function checkNodeId(nodeId: number, settings: Settings): void {
+  const brokerId = settings.originals.get('broker.id');
+  if (brokerId !== undefined && settings.value('broker.id') !== nodeId) {
+    throw new ConfigError(`broker.id=${brokerId} and node.id=${nodeId} must be the same; node.id alone is enough.`);
+  }
+}
+
+/** Without the requested protection the broker would be open to everybody, so it does not start. */
+function checkSecurity(settings: Settings): void {
+  authorizerConfig(settings);
+  const providers = settings.text('config.providers');
+  if (providers) {
+    throw new ConfigError(
+      `config.providers=${providers}: Samsa does not support config providers yet. Remove the key and write the values themselves.`,
+    );
+  }
+}
+
+function checkTimes(settings: Settings): void {
+  for (const key of ['log.roll.ms', 'log.retention.ms', 'log.retention.minutes', 'log.retention.hours']) {
+    const value = settings.value(key);
+    const least = key === 'log.roll.ms' ? 1 : -1;
+    if (typeof value === 'number' && (value === 0 || value < least) && settings.originals.has(key)) {
+      const unlimited = key === 'log.roll.ms' ? '' : ', or -1 for no limit';
+      throw new ConfigError(`${key}=${settings.text(key)} is not allowed. Allowed is at least 1${unlimited}.`);
+    }
+  }
+  // These are defaults of topic keys and must respect the limits of those.
+  for (const key of ['log.roll.jitter.ms', 'log.flush.interval.ms', 'log.flush.scheduler.interval.ms']) {
+    const value = settings.value(key);
+    if (typeof value === 'number' && value < 0) {
+      throw new ConfigError(`${key}=${settings.text(key)} is not allowed. Allowed is at least 0.`);
+    }
+  }
+}
+
+/** The broker's value for share groups must be one that a group could choose. */
+function checkShareLimits(settings: Settings): void {
+  for (const name of ['delivery.count.limit', 'partition.max.record.locks', 'record.lock.duration.ms']) {
+    const keys = [`group.share.min.${name}`, `group.share.${name}`, `group.share.max.${name}`];
+    const [least, value, most] = keys.map((key) => Number(settings.value(key)));
+    if (least! <= value! && value! <= most!) continue;
+    throw new ConfigError(`${keys[1]}=${value} must be between ${keys[0]} (${least}) and ${keys[2]} (${most}).`);
+  }
+}

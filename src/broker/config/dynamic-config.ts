@@ -1,0 +1,107 @@
+/** Checks changes to the configuration of a running broker. */
+import { KafkaError } from '../../../protocol/errors.ts';
+import { InvalidValueError } from '../../common/config/config-error.ts';
+import { listenerBaseName, listenerOwnName } from './broker-synonyms.ts';
+import type { ConfigKey } from './catalogue/key.ts';
+import { findBrokerKey, findThrottleKey, type Settings } from './settings.ts';
+import { parseValue, splitList } from './value.ts';
+
+/** A change may at most double or halve these numbers. */
+const THREADS: ReadonlySet<string> = new Set([
+  'background.threads',
+  'log.cleaner.threads',
+  'num.io.threads',
+  'num.network.threads',
+  'num.recovery.threads.per.data.dir',
+  'num.replica.fetchers',
+]);
+/** Listener keys that apply to all brokers. */
+const CLUSTER_WIDE_LISTENER_KEYS: ReadonlySet<string> = new Set([
+  'max.connection.creation.rate',
+  'max.connections',
+  'num.network.threads',
+]);
+
+/**
+ * Checks a broker's complete new configuration in Kafka's order. `brokerId` is '' for the cluster's defaults. Throws
+ * `KafkaError` INVALID_REQUEST with Kafka's message.
+ */
+export function validateDynamicConfigs(brokerId: string, configs: ReadonlyMap<string, string>): void {
+  const names = [...configs.keys()];
+  refuse('Cannot update these configs dynamically', names.filter(isFixed));
+  refuse(
+    'These security configs can be dynamically updated only per-listener using the listener prefix',
+    names.filter((name) => name.startsWith('ssl.') && findBrokerKey(name) !== undefined),
+  );
+  for (const [name, value] of configs) {
+    const key = findThrottleKey(name) ?? findBrokerKey(listenerBaseName(name) ?? name);
+    if (key !== undefined) check(name, key, value);
+  }
+  if (brokerId !== '') return;
+  refuse(
+    'Cannot update these configs at default cluster level, broker id must be specified',
+    names.filter(isPerBroker),
+  );
+}
+
+function isFixed(name: string): boolean {
+  const key = findThrottleKey(name) === undefined && listenerBaseName(name) === undefined && findBrokerKey(name);
+  return typeof key === 'object' && key.update === undefined;
+}
+
+function isPerBroker(name: string): boolean {
+  const listenerKey = listenerBaseName(name);
+  if (listenerKey === undefined) return findBrokerKey(name)?.update === 'per-broker';
+  return !CLUSTER_WIDE_LISTENER_KEYS.has(listenerKey);
+}
+
+function refuse(reason: string, names: readonly string[]): void {
+  if (names.length > 0) throw new KafkaError('INVALID_REQUEST', `${reason}: [${names.join(', ')}]`);
+}
+
+/**
+ * As `validateDynamicConfigs`. Also refuses too large changes of thread counts, and Java classes that would have to be
+ * loaded.
+ */
+export function validateBrokerConfigs(current: Settings, brokerId: string, configs: ReadonlyMap<string, string>): void {
+  validateDynamicConfigs(brokerId, configs);
+  for (const [name, value] of configs) {
+    if (THREADS.has(name)) checkThreads(name, Number(current.value(name)), Number(value));
+    // Ignore unchanged values: an Apache Kafka broker may have stored a class that it could load.
+    if (current.originals.get(name) !== value) checkClasses(listenerOwnName(name) ?? name, value);
+  }
+}
+
+function checkThreads(name: string, current: number, wanted: number): void {
+  let reason: string | undefined;
+  if (wanted < 1) reason = 'value should be at least 1';
+  else if (wanted < Math.floor(current / 2)) reason = `value should be at least half the current value ${current}`;
+  else if (wanted > current * 2) reason = `value should not be greater than double the current value ${current}`;
+  if (reason === undefined) return;
+  throw new KafkaError(
+    'INVALID_REQUEST',
+    `Dynamic thread count update validation failed for ${name}=${wanted}, ${reason}`,
+  );
+}
+
+/** Java classes cannot be loaded. Only Kafka's defaults are accepted, whose behaviour is built in. */
+function checkClasses(name: string, value: string): void {
+  const key = findBrokerKey(name);
+  if (key?.update === undefined || !(key.type === 'CLASS' || name === 'metric.reporters')) return;
+  const builtIn = splitList(key.default ?? '');
+  const missing = (key.type === 'CLASS' ? [value] : splitList(value)).find((each) => !builtIn.includes(each.trim()));
+  if (missing === undefined) return;
+  throw new KafkaError(
+    'INVALID_REQUEST',
+    `Invalid value ${value} for configuration ${name}: Class ${missing} could not be found.`,
+  );
+}
+
+function check(name: string, key: ConfigKey, value: string): void {
+  try {
+    parseValue(name, key, value);
+  } catch (cause) {
+    if (!(cause instanceof InvalidValueError)) throw cause;
+    throw new KafkaError('INVALID_REQUEST', cause.kafkaMessage, { cause });
+  }
+}

@@ -1,0 +1,132 @@
+/** Group configs (KIP-1240): allowed keys, the broker's limits, and defaults. */
+import { KafkaError } from '../../../protocol/errors.ts';
+import { InvalidValueError } from '../../common/config/config-error.ts';
+import { assignorNames } from './assignors.ts';
+import { groupResourceKeys, laterGroupKeys } from './catalogue/group.ts';
+import type { ConfigKey } from './catalogue/key.ts';
+import { findBrokerKey, type Settings } from './settings.ts';
+import { parseValue, splitList } from './value.ts';
+
+const keys = { ...groupResourceKeys, ...laterGroupKeys };
+const catalogue: ReadonlyMap<string, ConfigKey> = new Map(Object.entries(keys));
+const RACK_TAGS = 'streams.rack.aware.assignment.tags';
+const ASSIGNOR = 'streams.assignor.name';
+const DEAD_LETTERS = 'errors.deadletterqueue.topic.name';
+
+/** The numbers that the broker limits, in the order of Kafka's checks. */
+const LIMITED = [
+  'consumer.heartbeat.interval.ms',
+  'consumer.session.timeout.ms',
+  'consumer.assignment.interval.ms',
+  'share.heartbeat.interval.ms',
+  'share.session.timeout.ms',
+  'share.record.lock.duration.ms',
+  'share.delivery.count.limit',
+  'share.partition.max.record.locks',
+  'share.assignment.interval.ms',
+  'share.release.backoff.ms',
+  'share.release.backoff.max.ms',
+  'streams.heartbeat.interval.ms',
+  'streams.session.timeout.ms',
+  'streams.num.standby.replicas',
+  'streams.assignment.interval.ms',
+  'streams.task.offset.interval.ms',
+  'streams.num.warmup.replicas',
+] as const satisfies readonly (keyof typeof keys)[];
+
+/** The broker's limits whose names do not follow `group.<kind>.min.<rest>` and `group.<kind>.max.<rest>`. */
+const LIMIT_NAMES: Readonly<Record<string, string>> = {
+  'group.share.max.release.backoff.max.ms': 'group.share.max.release.backoff.ms',
+  'group.streams.max.num.standby.replicas': 'group.streams.max.standby.replicas',
+  'group.streams.max.num.warmup.replicas': 'group.streams.max.warmup.replicas',
+};
+
+export function groupKeys(): ReadonlyMap<string, ConfigKey> {
+  return catalogue;
+}
+
+/** The broker key with the default for `name`; undefined if the default is fixed. */
+export function groupSynonym(name: string): string | undefined {
+  const synonym = name === ASSIGNOR ? 'group.streams.assignors' : `group.${name}`;
+  return findBrokerKey(synonym) === undefined ? undefined : synonym;
+}
+
+/** The default of `name` as text. */
+export function groupDefault(settings: Settings, name: string): string | null {
+  if (name === ASSIGNOR) return assignorNames(settings, 'group.streams.assignors')[0]!;
+  const synonym = groupSynonym(name);
+  return (synonym === undefined ? undefined : settings.text(synonym)) ?? catalogue.get(name)?.default ?? null;
+}
+
+/** The number that applies to a group: its own within the broker's limits, or the broker's. */
+export function groupNumber(settings: Settings, configs: ReadonlyMap<string, string>, name: string): number {
+  const value = Number(configs.get(name) ?? groupDefault(settings, name));
+  const least = Math.max(value, limit(settings, name, 'min') ?? value);
+  return Math.min(least, limit(settings, name, 'max') ?? least);
+}
+
+/** The client tags that members of a streams group must have: the group's own, or the broker's. */
+export function rackAwareTags(settings: Settings, configs: ReadonlyMap<string, string>): string[] {
+  return splitList(configs.get(RACK_TAGS) ?? groupDefault(settings, RACK_TAGS) ?? '');
+}
+
+/**
+ * Checks the configs that are set for a group, in Kafka's order. For all others the broker's current values apply. Throws
+ * `KafkaError` INVALID_CONFIG with Kafka's message.
+ */
+export function validateGroupConfigs(settings: Settings, configs: ReadonlyMap<string, string>): void {
+  for (const name of configs.keys()) {
+    if (!catalogue.has(name)) throw invalid(`Unknown group config name: ${name}`);
+  }
+  const tags = splitList(configs.get(RACK_TAGS) ?? '');
+  if (new Set(tags).size < tags.length) throw invalid(`${RACK_TAGS} must not contain duplicate tag keys.`);
+  for (const [name, text] of configs) parse(name, text);
+  for (const name of LIMITED) {
+    const text = configs.get(name);
+    if (text !== undefined) checkLimits(settings, name, Number(text));
+  }
+  const assignor = configs.get(ASSIGNOR);
+  const registered = assignorNames(settings, 'group.streams.assignors');
+  if (assignor !== undefined && !registered.includes(assignor.trim())) {
+    throw invalid(
+      `${ASSIGNOR} '${assignor.trim()}' is not a registered task assignor. Registered assignors are: [${registered.join(', ')}].`,
+    );
+  }
+  for (const kind of ['consumer', 'share', 'streams']) {
+    const [session, heartbeat] = [`${kind}.session.timeout.ms`, `${kind}.heartbeat.interval.ms`] as const;
+    if (!configs.has(session) && !configs.has(heartbeat)) continue;
+    const effective = (name: string): number => Number(configs.get(name) ?? groupDefault(settings, name));
+    if (effective(session) <= effective(heartbeat)) throw invalid(`${session} must be greater than ${heartbeat}`);
+  }
+  if (configs.get(DEAD_LETTERS)?.trim().startsWith('__')) {
+    throw invalid(`${DEAD_LETTERS}: DLQ topic name must not start with '__'`);
+  }
+}
+
+function parse(name: string, text: string): void {
+  try {
+    parseValue(name, catalogue.get(name)!, text);
+  } catch (cause) {
+    if (!(cause instanceof InvalidValueError)) throw cause;
+    throw invalid(cause.kafkaMessage, { cause });
+  }
+}
+
+function checkLimits(settings: Settings, name: string, value: number): void {
+  const [minimum, maximum] = [limit(settings, name, 'min'), limit(settings, name, 'max')];
+  if (value >= (minimum ?? value) && value <= (maximum ?? value)) return;
+  if (minimum === undefined) throw invalid(`${name} must be less than or equal to ${maximum}`);
+  if (maximum === undefined) throw invalid(`${name} must be greater than or equal to ${minimum}`);
+  throw invalid(`${name} must be in the range ${minimum} to ${maximum} inclusive.`);
+}
+
+function limit(settings: Settings, name: string, end: 'min' | 'max'): number | undefined {
+  const dot = name.indexOf('.');
+  const regular = `group.${name.slice(0, dot)}.${end}${name.slice(dot)}`;
+  const value = settings.value(LIMIT_NAMES[regular] ?? regular);
+  return typeof value === 'number' ? value : undefined;
+}
+
+function invalid(message: string, options?: ErrorOptions): KafkaError {
+  return new KafkaError('INVALID_CONFIG', message, options);
+}

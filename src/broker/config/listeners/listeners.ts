@@ -1,0 +1,94 @@
+/** Parses lists of listeners, `NAME://host:port,…`, and the map from names to protocols. */
+import { ConfigError } from '../../../common/config/config-error.ts';
+import type { SaslConfig } from '../security/sasl-config.ts';
+
+export const SECURITY_PROTOCOLS = ['PLAINTEXT', 'SSL', 'SASL_PLAINTEXT', 'SASL_SSL'] as const;
+export type SecurityProtocol = (typeof SECURITY_PROTOCOLS)[number];
+
+export interface Endpoint {
+  /** In upper case, as in Kafka. */
+  readonly name: string;
+  /** Empty in `listeners` for all addresses of the machine. IPv6 addresses have no brackets. */
+  readonly host: string;
+  /** 0 picks a free port. In advertised listeners it means the port that was bound. */
+  readonly port: number;
+}
+
+export interface ListenerConfig extends Endpoint {
+  readonly securityProtocol: SecurityProtocol;
+  /** Set for SASL_PLAINTEXT and SASL_SSL. */
+  readonly sasl?: SaslConfig;
+}
+
+const ENDPOINT = /^(.*):\/\/\[?([0-9a-zA-Z\-%._:]*)\]?:(-?[0-9]+)$/;
+
+/** Throws `ConfigError` for invalid entries, ports out of range and duplicate names. */
+export function parseEndpoints(key: string, entries: readonly string[]): Endpoint[] {
+  const endpoints = entries.map((entry) => {
+    const match = ENDPOINT.exec(entry);
+    if (match === null || match[1] === '') {
+      throw new ConfigError(`${key}=${entries.join(',')}: ${entry} is not a listener; write NAME://host:port.`);
+    }
+    const port = Number(match[3]);
+    if (port < 0 || port > 65_535) {
+      throw new ConfigError(`${key}=${entries.join(',')}: ${entry} has no valid port; allowed are 0 (any) to 65535.`);
+    }
+    return { name: match[1]!.toUpperCase(), host: match[2]!, port };
+  });
+  const twice = firstDuplicate(endpoints.map(({ name }) => name));
+  if (twice !== undefined) {
+    throw new ConfigError(
+      `${key}=${entries.join(',')}: ${twice} is there twice; each listener needs a name of its own.`,
+    );
+  }
+  return endpoints;
+}
+
+/** Two listeners may share a port only if one has an IPv4 address and the other an IPv6 address. */
+export function checkDistinctPorts(key: string, endpoints: readonly Endpoint[]): void {
+  for (const [index, endpoint] of endpoints.entries()) {
+    const rival = endpoints
+      .slice(0, index)
+      .find((other) => other.port === endpoint.port && !areTwoFamilies(other, endpoint));
+    if (endpoint.port !== 0 && rival !== undefined) {
+      throw new ConfigError(
+        `${key}: the listeners ${rival.name} and ${endpoint.name} both use port ${endpoint.port}; each needs its own, ` +
+          'unless one is on an IPv4 address and the other on an IPv6 address.',
+      );
+    }
+  }
+}
+
+function areTwoFamilies(a: Endpoint, b: Endpoint): boolean {
+  const families = [a.host, b.host].map((host) => (host.includes(':') ? 6 : /^[\d.]+$/.test(host) ? 4 : 0));
+  return families.includes(4) && families.includes(6);
+}
+
+/** Parses `NAME:PROTOCOL,…`. Throws `ConfigError`. */
+export function parseProtocolMap(key: string, text: string): Map<string, SecurityProtocol> {
+  const map = new Map<string, SecurityProtocol>();
+  for (const entry of text.split(',').map((part) => part.trim())) {
+    if (entry === '') continue;
+    const at = entry.lastIndexOf(':');
+    const name = entry.slice(0, at).trim().toUpperCase();
+    const protocol = SECURITY_PROTOCOLS.find(
+      (known) =>
+        known ===
+        entry
+          .slice(at + 1)
+          .trim()
+          .toUpperCase(),
+    );
+    if (at < 1 || protocol === undefined) {
+      throw new ConfigError(
+        `${key}: ${entry} is not allowed; write NAME:PROTOCOL with one of ${SECURITY_PROTOCOLS.join(', ')}.`,
+      );
+    }
+    map.set(name, protocol);
+  }
+  return map;
+}
+
+function firstDuplicate(names: readonly string[]): string | undefined {
+  return names.find((name, index) => names.indexOf(name) < index);
+}

@@ -1,0 +1,109 @@
+/** Loads a broker's configuration from files, environment and command line. */
+
+import { readFileSync } from 'node:fs';
+import { ConfigError } from '../../common/config/config-error.ts';
+import { whyUnreadable } from '../../common/platform/files/disk-advice.ts';
+import type { BrokerConfig } from './broker-config.ts';
+import { buildBrokerConfig } from './broker-config-builder.ts';
+import { parseEndpoints } from './listeners/listeners.ts';
+import { Settings } from './settings.ts';
+import { earlierLogDir } from './sources/earlier-log-dir.ts';
+import { clusterIdFromEnvironment, propertiesFromEnvironment } from './sources/environment.ts';
+import { readImageSecrets, readJaasFile } from './sources/image-files.ts';
+import { replaceOldListenerKeys } from './sources/old-listener-keys.ts';
+import { parsePropertiesFile } from './sources/properties-file.ts';
+import { splitList } from './value.ts';
+import { requireKnownKey, warningsAbout } from './warnings.ts';
+
+export interface ConfigSources {
+  /** `key=value`, for keys that no other source sets. */
+  readonly defaults?: readonly string[];
+  /** Paths of .properties files. Later files win. */
+  readonly files?: readonly string[];
+  /** `key=value`, from `--set`. */
+  readonly set?: readonly string[];
+  /** Reads `KAFKA_*`, `SAMSA_*` and CLUSTER_ID. */
+  readonly env?: NodeJS.ProcessEnv;
+}
+
+/** A configuration without authentication, on which no listener can be opened. */
+export type StorageConfig = Omit<BrokerConfig, 'listeners' | 'httpAuthentication'>;
+
+interface LoadedConfig {
+  readonly config: BrokerConfig;
+  readonly warnings: readonly string[];
+}
+
+/** Throws `ConfigError` with a message for the user. */
+export function loadBrokerConfig(sources: ConfigSources): LoadedConfig {
+  return load(sources, true);
+}
+
+/** For `samsa format` and `samsa info`. Like `kafka-storage`, they need no users or secrets, which an init container may lack. */
+export function loadStorageConfig(sources: ConfigSources): StorageConfig {
+  return load(sources, false).config;
+}
+
+function load({ defaults = [], files = [], set = [], env = {} }: ConfigSources, authenticates: boolean): LoadedConfig {
+  const given = new Map<string, string>();
+  const warnings: string[] = [];
+  for (const file of files) {
+    const read = parsePropertiesFile(readFile(file), file);
+    requireKnownKey(file, [...read.entries.keys()]);
+    for (const [key, value] of read.entries) given.set(key, value);
+    warnings.push(...read.warnings);
+  }
+  for (const [key, value] of fromImages(env, given, warnings, authenticates)) given.set(key, value);
+  for (const entry of set) given.set(...keyAndValue('--set', entry));
+  for (const [key, value] of defaults.map((entry) => keyAndValue('--default', entry))) {
+    if (!given.has(key)) given.set(key, value);
+  }
+  const earlier = given.has('log.dirs') || given.has('log.dir') ? undefined : earlierLogDir();
+  if (earlier !== undefined) given.set('log.dir', earlier);
+  if (authenticates) for (const [key, value] of readJaasFile(env.KAFKA_OPTS ?? '', given)) given.set(key, value);
+  if (given.has('broker.id') && !given.has('node.id')) {
+    warnings.push('broker.id is deprecated, and Apache Kafka 5.0 will not have it any more. Write node.id instead.');
+  }
+  // As in Kafka, both names show the same number.
+  const nodeId = given.get('node.id') ?? given.get('broker.id');
+  if (nodeId !== undefined) for (const key of ['node.id', 'broker.id']) if (!given.has(key)) given.set(key, nodeId);
+  const settings = new Settings(given);
+  const config = buildBrokerConfig(settings, clusterIdFromEnvironment(env), authenticates);
+  return { config, warnings: [...warnings, ...warningsAbout(settings)] };
+}
+
+/** Properties from environment variables, including the rules of the start scripts in Kafka's images. */
+function fromImages(
+  env: NodeJS.ProcessEnv,
+  given: ReadonlyMap<string, string>,
+  warnings: string[],
+  readsSecrets: boolean,
+) {
+  const variables = propertiesFromEnvironment(env);
+  const replaced = replaceOldListenerKeys(variables, given);
+  if (replaced.length > 0) {
+    warnings.push(`Apache Kafka has no variables for a host name and a port any more. Set ${replaced.join(' and ')}.`);
+  }
+  if (readsSecrets) readImageSecrets(variables);
+  const advertised = variables.get('advertised.listeners');
+  if (advertised !== undefined && !variables.has('listeners') && !given.has('listeners')) {
+    // Listen on all addresses with the advertised ports.
+    const endpoints = parseEndpoints('advertised.listeners', splitList(advertised));
+    variables.set('listeners', endpoints.map(({ name, port }) => `${name}://0.0.0.0:${port}`).join(','));
+  }
+  return variables;
+}
+
+function keyAndValue(option: string, entry: string): [key: string, value: string] {
+  const at = entry.indexOf('=');
+  if (at < 1) throw new ConfigError(`${option} ${entry} is not understood. Write ${option} key=value.`);
+  return [entry.slice(0, at).trim(), entry.slice(at + 1).trim()];
+}
+
+function readFile(file: string): Buffer {
+  try {
+    return readFileSync(file);
+  } catch (cause) {
+    throw new ConfigError(`The configuration file ${file} cannot be read: ${whyUnreadable(cause)}.`, { cause });
+  }
+}

@@ -1,0 +1,57 @@
+/** Compiles and matches clients' regular expressions in the sandbox, never on the event loop (ADR 0076). */
+import { type Sandbox, SandboxError } from '../../common/platform/workers/sandbox.ts';
+import { matchTexts, type PatternSyntax } from './pattern-tasks.ts';
+import { Re2Error } from './re2.ts';
+
+/** The size of one task, whose input the event loop has to copy. */
+const MAX_TEXTS = 2000;
+const MAX_CHARACTERS = 512 * 1024;
+
+export class PatternError extends Error {
+  override readonly name = 'PatternError';
+  /** Only `BUSY` is retriable. */
+  readonly code: 'INVALID' | 'TOO_EXPENSIVE' | 'BUSY';
+  /** As `message`, but without the part of the pattern that RE2 quotes. */
+  readonly description: string;
+
+  constructor(cause: SyntaxError | SandboxError) {
+    super(cause.message, { cause });
+    if (cause instanceof SandboxError) this.code = cause.code === 'QUEUE_FULL' ? 'BUSY' : 'TOO_EXPENSIVE';
+    else this.code = 'INVALID';
+    this.description = cause instanceof Re2Error ? cause.description : cause.message;
+  }
+}
+
+/** Returns the texts that the pattern matches entirely. Without texts it only validates. Rejects with `PatternError`. */
+export type PatternMatcher = (pattern: string, texts: Iterable<string>) => Promise<string[]>;
+
+/** @param owner the client whose turns in the sandbox are used */
+export function patternMatcher(sandbox: Sandbox, owner: string, syntax: PatternSyntax): PatternMatcher {
+  return async (pattern, all) => {
+    const matching: string[] = [];
+    try {
+      for (const texts of chunksOf(all)) {
+        const isMatch = await sandbox.run(matchTexts, { syntax, pattern, texts }, { owner });
+        matching.push(...texts.filter((_, index) => isMatch[index]));
+      }
+    } catch (cause) {
+      throw cause instanceof SyntaxError || cause instanceof SandboxError ? new PatternError(cause) : cause;
+    }
+    return matching;
+  };
+}
+
+/** Yields at least one chunk, which may be empty. */
+function* chunksOf(texts: Iterable<string>): Generator<string[]> {
+  let chunk: string[] = [];
+  let characters = 0;
+  for (const text of texts) {
+    if (chunk.length === MAX_TEXTS || characters >= MAX_CHARACTERS) {
+      yield chunk;
+      [chunk, characters] = [[], 0];
+    }
+    chunk.push(text);
+    characters += text.length;
+  }
+  yield chunk;
+}

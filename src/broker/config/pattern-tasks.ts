@@ -1,0 +1,23 @@
+/** What the sandbox does with a client's regular expression. */
+import type { Task } from '../../common/platform/workers/sandbox.ts';
+import { JavaPattern } from './java-pattern.ts';
+import { compileRe2, Re2Error } from './re2.ts';
+
+/** Kafka uses RE2 for subscriptions and ListTransactions, and `java.util.regex` for client metrics and in the REST Proxy. */
+export type PatternSyntax = 're2' | 'java';
+
+interface PatternAndTexts {
+  readonly syntax: PatternSyntax;
+  readonly pattern: string;
+  readonly texts: readonly string[];
+}
+
+/** For each text, whether the pattern matches all of it. Throws `SyntaxError`. */
+export const matchTexts: Task<PatternAndTexts, boolean[]> = {
+  name: 'patterns/match',
+  errors: [Re2Error],
+  run({ syntax, pattern, texts }) {
+    const compiled = syntax === 're2' ? compileRe2(pattern) : new JavaPattern(pattern, { isLinear: true });
+    return texts.map((text) => compiled.matches(text));
+  },
+};

@@ -1,0 +1,86 @@
+/** A node's roles, and where it finds the controllers of its cluster (KIP-595, KIP-853). Messages follow Kafka's rules. */
+import { ConfigError } from '../../common/config/config-error.ts';
+import type { Settings } from './settings.ts';
+import { splitList } from './value.ts';
+
+/** `process.roles`. */
+export interface Roles {
+  readonly broker: boolean;
+  readonly controller: boolean;
+}
+
+export interface ControllerAddress {
+  readonly host: string;
+  readonly port: number;
+}
+
+/** An entry of `controller.quorum.voters`. */
+export interface StaticVoter extends ControllerAddress {
+  readonly nodeId: number;
+}
+
+export interface QuorumConfig {
+  readonly roles: Roles;
+  /** `controller.quorum.voters`. Empty if the voters are in the metadata log. */
+  readonly quorumVoters: readonly StaticVoter[];
+  /** `controller.quorum.bootstrap.servers`. May include this node. */
+  readonly quorumBootstrapServers: readonly ControllerAddress[];
+}
+
+const VOTERS = 'controller.quorum.voters';
+const BOOTSTRAP_SERVERS = 'controller.quorum.bootstrap.servers';
+
+/** Throws `ConfigError`. */
+export function quorumConfig(settings: Settings): QuorumConfig {
+  const names = splitList(settings.text('process.roles') ?? '');
+  const roles = { broker: names.includes('broker'), controller: names.includes('controller') };
+  const quorumVoters = splitList(settings.text(VOTERS) ?? '').map(staticVoter);
+  const quorumBootstrapServers = splitList(settings.text(BOOTSTRAP_SERVERS) ?? '').map(address);
+  checkVoters(quorumVoters, roles, Number(settings.value('node.id')), settings);
+  if (!roles.controller && quorumVoters.length + quorumBootstrapServers.length === 0) {
+    throw new ConfigError(
+      `process.roles=broker needs controllers elsewhere. Set ${BOOTSTRAP_SERVERS}=host:port, or ${VOTERS} if the ` +
+        'cluster has static voters.',
+    );
+  }
+  if (!roles.controller && settings.value('controller.quorum.auto.join.enable') === true) {
+    throw new ConfigError(
+      'controller.quorum.auto.join.enable=true is for controllers, and this node is only a broker (process.roles). Remove it.',
+    );
+  }
+  if (settings.value('samsa.auto.voters') === true && settings.value('controller.quorum.auto.join.enable') === true) {
+    throw new ConfigError(
+      'With samsa.auto.voters=true the active controller chooses the voters, and this node would undo that with ' +
+        'controller.quorum.auto.join.enable=true. Remove one of them.',
+    );
+  }
+  return { roles, quorumVoters, quorumBootstrapServers };
+}
+
+function checkVoters(voters: readonly StaticVoter[], roles: Roles, nodeId: number, settings: Settings): void {
+  if (voters.length === 0) return;
+  const given = `${VOTERS}=${settings.text(VOTERS)}`;
+  const ids = voters.map((voter) => voter.nodeId);
+  const twice = ids.find((id, index) => ids.indexOf(id) < index);
+  if (twice !== undefined) throw new ConfigError(`${given} names node ${twice} twice.`);
+  if (roles.controller && !ids.includes(nodeId)) {
+    throw new ConfigError(`${given} must include this node: node.id is ${nodeId}.`);
+  }
+  if (!roles.controller && ids.includes(nodeId)) {
+    throw new ConfigError(
+      `${given} must not include this node, which is no controller (process.roles=broker): give it another node.id ` +
+        `than ${nodeId}.`,
+    );
+  }
+}
+
+/** The form of entries was checked with the type of their key. */
+function staticVoter(entry: string): StaticVoter {
+  const at = entry.indexOf('@');
+  return { nodeId: Number(entry.slice(0, at)), ...address(entry.slice(at + 1)) };
+}
+
+function address(entry: string): ControllerAddress {
+  const [, host = '', port] = /^(?:.*:\/\/)?\[?(.*?)\]?:(\d+)$/.exec(entry) ?? [];
+  return { host, port: Number(port) };
+}

@@ -1,0 +1,68 @@
+/** TLS of the connections that this process opens: to other nodes, and to identity providers. Loaded on first use. */
+
+import { ConfigError } from '../../../common/config/config-error.ts';
+import type { ClientTls, TlsVersion } from '../../../common/platform/network/network.ts';
+import { availableCiphers, checkTls, type ListenerTls } from '../../../common/platform/network/tls-front.ts';
+import { Settings } from '../settings.ts';
+import { opensslCiphers } from './cipher-suites.ts';
+import { tlsIdentity, trustedCertificates } from './keystore.ts';
+import { type SslConfig, sslConfig } from './ssl-config.ts';
+
+/** The oldest first. Java has disabled older versions as well. */
+const VERSIONS: readonly TlsVersion[] = ['TLSv1.2', 'TLSv1.3'];
+
+/**
+ * As in Kafka, a node shows the certificate of its own listener, and trusts whom the listener trusts. A node without a
+ * keystore shows none, which is enough unless the other node has `ssl.client.auth=required`. Rejects with `ConfigError`.
+ */
+export async function nodeTls(settings: Settings, listener: string): Promise<ClientTls> {
+  return clientTls(sslConfig(settings, listener));
+}
+
+/**
+ * As in Kafka's `JaasOptionsUtils`, the `ssl.…` options of the JAAS entry configure HTTPS to an identity provider, and those of
+ * the broker or client do not. The host name is always verified. Undefined unless `url` is HTTPS. Rejects with `ConfigError`.
+ */
+export async function identityProviderTls(
+  url: string,
+  jaasOptions: ReadonlyMap<string, string>,
+): Promise<ClientTls | undefined> {
+  if (!url.startsWith('https:')) return undefined;
+  const settings = new Settings(new Map([...jaasOptions].filter(([option]) => option.startsWith('ssl.'))));
+  return clientTls({ ...sslConfig(settings, null), prefix: 'sasl.jaas.config: ', verifiesHostName: true });
+}
+
+async function clientTls(ssl: SslConfig): Promise<ClientTls> {
+  const { keystore, prefix, verifiesHostName } = ssl;
+  const ca = await trustedCertificates(ssl);
+  const tls = {
+    ...(keystore.key === null && keystore.location === null ? {} : await tlsIdentity(ssl)),
+    ...(ca === null ? {} : { ca: ca.join('\n') }),
+    ...negotiated(ssl),
+    verifiesHostName,
+  };
+  try {
+    checkTls(tls);
+  } catch (cause) {
+    throw new ConfigError(`${prefix}ssl.…: TLS cannot be set up with these: ${String(cause)}.`, { cause });
+  }
+  return tls;
+}
+
+/** The settings that both sides of a connection need in common. Throws `ConfigError`. */
+export function negotiated(ssl: SslConfig): Pick<ListenerTls, 'ciphers' | 'minVersion' | 'maxVersion'> {
+  const ciphers = opensslCiphers(`${ssl.prefix}ssl.cipher.suites`, ssl.cipherSuites, availableCiphers());
+  return { ...(ciphers === '' ? {} : { ciphers }), ...versions(ssl) };
+}
+
+function versions({ enabledProtocols, protocol, prefix }: SslConfig): Pick<ListenerTls, 'minVersion' | 'maxVersion'> {
+  const upToProtocol = protocol === 'TLSv1.2' ? VERSIONS.slice(0, 1) : VERSIONS;
+  const enabled =
+    enabledProtocols.length === 0 ? upToProtocol : VERSIONS.filter((each) => enabledProtocols.includes(each));
+  if (enabled.length === 0) {
+    throw new ConfigError(
+      `${prefix}ssl.enabled.protocols=${enabledProtocols} contains no supported version; use TLSv1.2 or TLSv1.3.`,
+    );
+  }
+  return { minVersion: enabled[0]!, maxVersion: enabled.at(-1)! };
+}

@@ -1,0 +1,132 @@
+/** Reads certificates and keys from `ssl.keystore.…` and `ssl.truststore.…`, and converts them to PEM for Node. */
+import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { readFile } from 'node:fs/promises';
+import { ConfigError } from '../../../common/config/config-error.ts';
+import { whyUnreadable } from '../../../common/platform/files/disk-advice.ts';
+import type { KeyStoreConfig, SslConfig } from './ssl-config.ts';
+
+/** Options of `tls.createSecureContext`. */
+export interface TlsIdentity {
+  /** The certificate, followed by its chain. */
+  readonly cert: string;
+  readonly key: string;
+  readonly passphrase?: string;
+}
+
+export const PEM_CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g;
+
+/**
+ * The broker's certificate and key. Rejects with `ConfigError` if one is missing or cannot be decrypted. Follows the
+ * rules of Kafka's `DefaultSslEngineFactory`.
+ */
+export async function tlsIdentity({ keystore, prefix }: Pick<SslConfig, 'keystore' | 'prefix'>): Promise<TlsIdentity> {
+  const key = `${prefix}ssl.keystore`;
+  checkTogether(key, keystore);
+  if (keystore.key === null && keystore.location === null) {
+    throw new ConfigError(
+      `TLS needs a certificate: set ${key}.location, or ${key}.certificate.chain and ${key}.key with ${key}.type=PEM.`,
+    );
+  }
+  const identity =
+    keystore.type === 'PEM' ? await pemIdentity(key, keystore) : await javaIdentity(`${key}.location`, keystore);
+  checkIdentity(key, identity);
+  return identity;
+}
+
+/**
+ * The trusted certificates in PEM; null if no truststore is set, which means Node's own list. Rejects with
+ * `ConfigError`.
+ */
+export async function trustedCertificates({
+  truststore,
+  prefix,
+}: Pick<SslConfig, 'truststore' | 'prefix'>): Promise<readonly string[] | null> {
+  const key = `${prefix}ssl.truststore`;
+  const { type, location, password, certificates } = truststore;
+  if (certificates !== null) {
+    if (type !== 'PEM') throw new ConfigError(`${key}.certificates needs ${key}.type=PEM, which is ${type}.`);
+    if (location !== null) throw new ConfigError(`Only one of ${key}.location and ${key}.certificates may be set.`);
+  }
+  if (type === 'PEM' && password !== null) throw new ConfigError(`${key}.password has no effect with PEM; remove it.`);
+  if (certificates !== null) return pemCertificates(`${key}.certificates`, certificates);
+  if (location === null) {
+    if (password === null) return null;
+    throw new ConfigError(`${key}.password is set, but ${key}.location is not.`);
+  }
+  const bytes = await read(`${key}.location`, location);
+  if (type === 'PEM') return pemCertificates(`${key}.location=${location}`, bytes.toString());
+  checkType(key, type);
+  const { readJavaStore } = await import('./java-keystore.ts');
+  const found = readJavaStore(`${key}.location=${location}`, bytes, password, null).certificates;
+  if (found.length === 0) throw new ConfigError(`${key}.location=${location} holds no certificate.`);
+  return found;
+}
+
+function checkTogether(key: string, { type, location, password, certificates, key: own }: KeyStoreConfig): void {
+  if ((own === null) !== (certificates === null)) {
+    throw new ConfigError(`${key}.key and ${key}.certificate.chain are set together or not at all.`);
+  }
+  if (own !== null && type !== 'PEM') throw new ConfigError(`${key}.key needs ${key}.type=PEM, which is ${type}.`);
+  if (own !== null && location !== null)
+    throw new ConfigError(`Only one of ${key}.location and ${key}.key may be set.`);
+  if (type === 'PEM' && password !== null) {
+    throw new ConfigError(`${key}.password has no effect with PEM; the password of the key is ssl.key.password.`);
+  }
+  if (location === null && password !== null) {
+    throw new ConfigError(`${key}.password is set, but ${key}.location is not.`);
+  }
+  if (location !== null && password === null && type !== 'PEM') {
+    throw new ConfigError(`${key}.location=${location} needs ${key}.password.`);
+  }
+}
+
+async function pemIdentity(key: string, { location, certificates, key: own, keyPassword }: KeyStoreConfig) {
+  const passphrase = keyPassword === null ? {} : { passphrase: keyPassword };
+  if (location === null) return { cert: certificates!, key: own!, ...passphrase };
+  const pem = (await read(`${key}.location`, location)).toString();
+  return { cert: pem, key: pem, ...passphrase };
+}
+
+async function javaIdentity(key: string, { type, location, password, keyPassword }: KeyStoreConfig) {
+  checkType(key, type);
+  const bytes = await read(key, location!);
+  const { readJavaStore } = await import('./java-keystore.ts');
+  const { identity } = readJavaStore(`${key}=${location}`, bytes, password, keyPassword);
+  if (identity === null) throw new ConfigError(`${key}=${location} holds no private key.`);
+  return identity;
+}
+
+function checkType(key: string, type: string): void {
+  if (type === 'JKS' || type === 'PKCS12') return;
+  throw new ConfigError(`${key}: stores of type ${type} are not read; use PEM, PKCS12 or JKS.`);
+}
+
+function pemCertificates(key: string, pem: string): string[] {
+  const found = pem.match(PEM_CERTIFICATE) ?? [];
+  if (found.length === 0) throw new ConfigError(`${key} holds no certificate in PEM.`);
+  return found;
+}
+
+/** Without this check, a key that does not fit its certificate would fail every handshake. */
+function checkIdentity(key: string, { cert, key: own, passphrase }: TlsIdentity): void {
+  const [first] = pemCertificates(key, cert);
+  let fits: boolean;
+  try {
+    const privateKey = createPrivateKey(passphrase === undefined ? own : { key: own, passphrase });
+    fits = new X509Certificate(first!).checkPrivateKey(privateKey);
+  } catch (cause) {
+    throw new ConfigError(
+      `${key}: the certificate or the private key cannot be read (${String(cause)}); an encrypted key needs ssl.key.password.`,
+      { cause },
+    );
+  }
+  if (!fits) throw new ConfigError(`${key}: the private key is not that of the first certificate.`);
+}
+
+async function read(key: string, location: string): Promise<Buffer> {
+  try {
+    return await readFile(location);
+  } catch (cause) {
+    throw new ConfigError(`${key}=${location} cannot be read: ${whyUnreadable(cause)}.`, { cause });
+  }
+}

@@ -1,0 +1,112 @@
+/** How a listener checks OAUTHBEARER tokens (KIP-255, KIP-768). Keys for the listener and mechanism win over the general ones. */
+
+import { ConfigError } from '../../../common/config/config-error.ts';
+import type { ActedOnKey } from '../acted-on.ts';
+import { prefixedValue } from '../listeners/listener-values.ts';
+import type { Settings } from '../settings.ts';
+
+interface Claims {
+  /** The claim that names the user. */
+  readonly subjectClaim: string;
+  readonly scopeClaim: string;
+  readonly clockSkewMs: number;
+}
+
+/** Tokens are signed by an identity provider. */
+export interface SignedTokens extends Claims {
+  /** A `file:`, `http:` or `https:` address of a JSON Web Key Set. */
+  readonly keysUrl: string;
+  /** The options of the JAAS entry. Its `ssl.*` options configure HTTPS to `keysUrl`. */
+  readonly jaasOptions: ReadonlyMap<string, string>;
+  readonly refreshMs: number;
+  readonly retryBackoffMaxMs: number;
+  /** Null if any issuer is accepted. */
+  readonly issuer: string | null;
+  /** A token needs one of them. Empty if it needs none. */
+  readonly audiences: readonly string[];
+}
+
+/** Kafka's default for development: clients make their own tokens, so everybody can be anybody. */
+export interface UnsignedTokens extends Claims {
+  readonly keysUrl: null;
+  readonly requiredScopes: readonly string[];
+}
+
+export type OAuthConfig = SignedTokens | UnsignedTokens;
+
+const PACKAGE = 'org.apache.kafka.common.security.oauthbearer';
+export const OAUTH_MODULE = `${PACKAGE}.OAuthBearerLoginModule`;
+/** Kafka's classes that check signed tokens. Their behaviour is built in. */
+export const SIGNED_TOKEN_HANDLERS: readonly string[] = ['', 'secured.'].map(
+  (inner) => `${PACKAGE}.${inner}OAuthBearerValidatorCallbackHandler`,
+);
+const VALIDATORS: readonly string[] = [`${PACKAGE}.DefaultJwtValidator`, `${PACKAGE}.BrokerJwtValidator`];
+const KEYS_URL = 'sasl.oauthbearer.jwks.endpoint.url';
+
+/**
+ * @param prefixes of the listener's mechanism, and of the listener
+ * @param jaas the options of the mechanism's JAAS entry; undefined without one
+ * @throws ConfigError
+ */
+export function oauthConfig(
+  settings: Settings,
+  prefixes: readonly string[],
+  jaas: ReadonlyMap<string, string> | undefined,
+): OAuthConfig {
+  const value = (key: ActedOnKey) => prefixedValue(settings, key, prefixes);
+  const text = (key: ActedOnKey): string => String(value(key) ?? '').trim();
+  const validator = text('sasl.oauthbearer.jwt.validator.class');
+  if (!VALIDATORS.includes(validator)) {
+    throw new ConfigError(
+      `sasl.oauthbearer.jwt.validator.class: ${validator} is Java and cannot run here; remove the key.`,
+    );
+  }
+  const keysUrl = text(KEYS_URL);
+  if (keysUrl === '') {
+    const wantsSigned = prefixes.some((prefix) =>
+      settings.originals.has(`${prefix}sasl.server.callback.handler.class`),
+    );
+    if (jaas !== undefined && !wantsSigned) return unsignedTokens(jaas);
+    throw new ConfigError(`OAUTHBEARER needs the keys of your identity provider: set ${KEYS_URL}=https://…`);
+  }
+  if (!/^(?:https?|file):/.test(keysUrl) || !URL.canParse(keysUrl)) {
+    throw new ConfigError(`${KEYS_URL}=${keysUrl} is no address that begins with https:, http: or file:.`);
+  }
+  const issuer = text('sasl.oauthbearer.expected.issuer');
+  const listed = value('sasl.oauthbearer.expected.audience');
+  const audiences = Array.isArray(listed) ? listed.map(String) : [];
+  if (issuer === '' && value('sasl.oauthbearer.allow.unverified.issuer') !== true) throw unverified('issuer');
+  if (audiences.length === 0 && value('sasl.oauthbearer.allow.unverified.audience') !== true)
+    throw unverified('audience');
+  return {
+    keysUrl,
+    jaasOptions: jaas ?? new Map(),
+    issuer: issuer === '' ? null : issuer,
+    audiences,
+    refreshMs: Number(value('sasl.oauthbearer.jwks.endpoint.refresh.ms')),
+    retryBackoffMaxMs: Number(value('sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms')),
+    subjectClaim: text('sasl.oauthbearer.sub.claim.name'),
+    scopeClaim: text('sasl.oauthbearer.scope.claim.name'),
+    clockSkewMs: Number(value('sasl.oauthbearer.clock.skew.seconds')) * 1000,
+  };
+}
+
+function unverified(claim: 'issuer' | 'audience'): ConfigError {
+  return new ConfigError(
+    `OAUTHBEARER would accept tokens that were made for other services: set sasl.oauthbearer.expected.${claim}, or ` +
+      `sasl.oauthbearer.allow.unverified.${claim}=true.`,
+  );
+}
+
+function unsignedTokens(jaas: ReadonlyMap<string, string>): UnsignedTokens {
+  const option = (name: string): string => jaas.get(`unsecuredValidator${name}`)?.trim() ?? '';
+  const clockSkewMs = Number(option('AllowableClockSkewMs'));
+  if (!(clockSkewMs >= 0)) throw new ConfigError('unsecuredValidatorAllowableClockSkewMs must be 0 or more.');
+  return {
+    keysUrl: null,
+    subjectClaim: option('PrincipalClaimName') || 'sub',
+    scopeClaim: option('ScopeClaimName') || 'scope',
+    requiredScopes: option('RequiredScope').split(' ').filter(Boolean),
+    clockSkewMs,
+  };
+}

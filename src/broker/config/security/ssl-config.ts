@@ -1,0 +1,92 @@
+/** The TLS configuration of a listener: `listener.name.<listener>.ssl.…` wins over `ssl.…`, as in Kafka. */
+import { ConfigError } from '../../../common/config/config-error.ts';
+import { listenerPrefix, prefixedValue } from '../listeners/listener-values.ts';
+import type { Settings } from '../settings.ts';
+import type { ConfigValue } from '../value.ts';
+
+/** A keystore or truststore: a file, or text in the configuration. */
+export interface StoreConfig {
+  /** `JKS`, `PKCS12` or `PEM`. */
+  readonly type: string;
+  readonly location: string | null;
+  readonly password: string | null;
+  /** In PEM. */
+  readonly certificates: string | null;
+}
+
+export interface KeyStoreConfig extends StoreConfig {
+  /** In PEM. */
+  readonly key: string | null;
+  readonly keyPassword: string | null;
+}
+
+export type ClientAuth = 'none' | 'requested' | 'required';
+
+export interface SslConfig {
+  /** The prefix of its keys: empty, or `listener.name.<listener>.`. */
+  readonly prefix: string;
+  readonly keystore: KeyStoreConfig;
+  readonly truststore: StoreConfig;
+  readonly clientAuth: ClientAuth;
+  readonly protocol: string;
+  readonly enabledProtocols: readonly string[];
+  /** Java's names. Empty: Node's default. */
+  readonly cipherSuites: readonly string[];
+  readonly principalMappingRules: string;
+  readonly allowDnChanges: boolean;
+  readonly allowSanChanges: boolean;
+  /**
+   * `ssl.endpoint.identification.algorithm`: whether this node checks that another node's certificate is for its host.
+   */
+  readonly verifiesHostName: boolean;
+}
+
+/** `listener` is null for HTTP, which is not a listener of Kafka's. Throws `InvalidValueError` and `ConfigError`. */
+export function sslConfig(settings: Settings, listener: string | null, isSasl = false): SslConfig {
+  const prefix = listener === null ? '' : listenerPrefix(listener);
+  const prefixes = listener === null ? [] : [prefix];
+  const value = (key: string): ConfigValue => prefixedValue(settings, key, prefixes);
+  const text = (key: string): string | null => {
+    const found = value(key);
+    return found === null || found === '' ? null : String(found);
+  };
+  const list = (key: string): readonly string[] => {
+    const found = value(key);
+    return Array.isArray(found) ? found.map(String) : [];
+  };
+  const engine = text('ssl.engine.factory.class');
+  if (engine !== null) {
+    throw new ConfigError(`${prefix}ssl.engine.factory.class: ${engine} is Java and cannot run here; remove the key.`);
+  }
+  // With SASL only the listener's own key enables client certificates, as in Kafka's SaslChannelBuilder.
+  const asksForCertificates = !isSasl || settings.originals.has(`${prefix}ssl.client.auth`);
+  return {
+    prefix,
+    keystore: {
+      type: (text('ssl.keystore.type') ?? 'JKS').toUpperCase(),
+      location: text('ssl.keystore.location'),
+      password: text('ssl.keystore.password'),
+      certificates: text('ssl.keystore.certificate.chain'),
+      key: text('ssl.keystore.key'),
+      keyPassword: text('ssl.key.password'),
+    },
+    truststore: {
+      type: (text('ssl.truststore.type') ?? 'JKS').toUpperCase(),
+      location: text('ssl.truststore.location'),
+      password: text('ssl.truststore.password'),
+      certificates: text('ssl.truststore.certificates'),
+    },
+    clientAuth: asksForCertificates ? clientAuth(text('ssl.client.auth')) : 'none',
+    protocol: text('ssl.protocol') ?? 'TLSv1.3',
+    enabledProtocols: list('ssl.enabled.protocols'),
+    cipherSuites: list('ssl.cipher.suites'),
+    principalMappingRules: text('ssl.principal.mapping.rules') ?? 'DEFAULT',
+    allowDnChanges: value('ssl.allow.dn.changes') === true,
+    allowSanChanges: value('ssl.allow.san.changes') === true,
+    verifiesHostName: text('ssl.endpoint.identification.algorithm') !== null,
+  };
+}
+
+function clientAuth(text: string | null): ClientAuth {
+  return text === 'required' || text === 'requested' ? text : 'none';
+}

@@ -1,0 +1,121 @@
+/**
+ * Reads files that the start scripts in the images of Apache Kafka and Confluent read: keystores with their passwords,
+ * and the JVM's JAAS file.
+ */
+
+import { readFileSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { scramMechanisms } from '../../../../protocol/sasl/scram.ts';
+import { ConfigError } from '../../../common/config/config-error.ts';
+import { JaasError, parseJaasFile } from '../../../common/config/jaas.ts';
+import { whyUnreadable } from '../../../common/platform/files/disk-advice.ts';
+import { listenerPrefix } from '../listeners/listener-values.ts';
+import { parseEndpoints, parseProtocolMap } from '../listeners/listeners.ts';
+import { OAUTH_MODULE } from '../security/oauth-config.ts';
+import { PLAIN_MODULE, SCRAM_MODULE } from '../security/sasl-config.ts';
+import { defaultText } from '../settings.ts';
+import { splitList } from '../value.ts';
+
+/** Where Compose files mount these files. A variable may also contain an absolute path. */
+const SECRETS = '/etc/kafka/secrets';
+const LOGIN_CONFIG = /(?:^|\s)-Djava\.security\.auth\.login\.config==?(\S+)/g;
+
+/**
+ * Replaces `KAFKA_SSL_KEYSTORE_FILENAME`, `KAFKA_SSL_KEY_CREDENTIALS` and similar entries with the keys that they stand
+ * for. Throws `ConfigError` if a file cannot be read.
+ */
+export function readImageSecrets(entries: Map<string, string>): void {
+  const isUsed = ['listeners', 'advertised.listeners', 'listener.security.protocol.map'].some((key) =>
+    entries.get(key)?.includes('SSL'),
+  );
+  const asksForCertificates = /required|requested/.test(entries.get('ssl.client.auth') ?? '');
+  for (const store of ['keystore', 'truststore']) {
+    const isRead = isUsed && (store === 'keystore' || asksForCertificates);
+    take(entries, `ssl.${store}.filename`, isRead, (path) => entries.set(`ssl.${store}.location`, path));
+    const passwords = store === 'keystore' ? ['ssl.keystore', 'ssl.key'] : ['ssl.truststore'];
+    for (const key of passwords) {
+      take(entries, `${key}.credentials`, isRead, (path) =>
+        entries.set(`${key}.password`, read(variable(`${key}.credentials`), path).replace(/\n+$/, '')),
+      );
+    }
+  }
+}
+
+function take(entries: Map<string, string>, key: string, isRead: boolean, use: (path: string) => void): void {
+  const name = entries.get(key);
+  entries.delete(key);
+  if (name && isRead) use(resolve(SECRETS, name));
+}
+
+function variable(key: string): string {
+  return `KAFKA_${key.toUpperCase().replaceAll('.', '_')}`;
+}
+
+/** The mechanisms for which a login module has users, and the broker's own login at other nodes. */
+const MECHANISMS = new Map([
+  [PLAIN_MODULE, ['plain']],
+  [OAUTH_MODULE, ['oauthbearer']],
+  [SCRAM_MODULE, scramMechanisms.map(({ name }) => name.toLowerCase())],
+]);
+
+/**
+ * Reads the logins in the file of `KAFKA_OPTS=-Djava.security.auth.login.config=…`, and returns them as
+ * `sasl.jaas.config` for each SASL listener that has none. As in Kafka, section `<listener>.KafkaServer` wins over
+ * `KafkaServer`. Throws `ConfigError`.
+ */
+export function readJaasFile(options: string, given: ReadonlyMap<string, string>): Map<string, string> {
+  const found = new Map<string, string>();
+  const location = [...options.matchAll(LOGIN_CONFIG)].at(-1)?.[1];
+  const withSasl = location === undefined ? [] : listenersWithSasl(given);
+  if (location === undefined || withSasl.length === 0) return found;
+  const path = location.startsWith('file:') ? fileURLToPath(location) : resolve(location);
+  const sections = sectionsOf(path);
+  for (const name of withSasl) {
+    const keyOf = (mechanism: string): string => `${listenerPrefix(name)}${mechanism}.sasl.jaas.config`;
+    if ([...MECHANISMS.values()].flat().some((mechanism) => given.has(keyOf(mechanism)))) continue;
+    const own = `${name.toLowerCase()}.KafkaServer`;
+    const section = sections.get(own) ?? sections.get('KafkaServer');
+    if (section === undefined) {
+      throw new ConfigError(`${path} (of KAFKA_OPTS) has neither a section KafkaServer nor one called ${own}.`);
+    }
+    for (const [loginModule, mechanisms] of MECHANISMS) {
+      const options = section
+        .filter((entry) => entry.loginModule === loginModule)
+        .flatMap((entry) => [...entry.options].map(([option, value]) => ` ${quoted(option)}=${quoted(value)}`));
+      if (options.length === 0) continue;
+      for (const mechanism of mechanisms) found.set(keyOf(mechanism), `${loginModule} required${options.join('')};`);
+    }
+  }
+  return found;
+}
+
+/** Those of this node, and those of controllers elsewhere. */
+function listenersWithSasl(given: ReadonlyMap<string, string>): string[] {
+  const map = 'listener.security.protocol.map';
+  const protocols = parseProtocolMap(map, given.get(map) ?? defaultText(map) ?? '');
+  const own = parseEndpoints('listeners', splitList(given.get('listeners') ?? '')).map(({ name }) => name);
+  const ofControllers = splitList(given.get('controller.listener.names') ?? '').map((name) => name.toUpperCase());
+  return [...new Set([...own, ...ofControllers])].filter((name) => protocols.get(name)?.startsWith('SASL'));
+}
+
+function sectionsOf(path: string): ReturnType<typeof parseJaasFile> {
+  try {
+    return parseJaasFile(read('KAFKA_OPTS', path));
+  } catch (cause) {
+    if (!(cause instanceof JaasError)) throw cause;
+    throw new ConfigError(`${path} (of KAFKA_OPTS) is no JAAS file: ${cause.message}.`, { cause });
+  }
+}
+
+function quoted(text: string): string {
+  return `"${text.replace(/["\\]/g, '\\$&').replaceAll('\n', '\\n').replaceAll('\r', '\\r')}"`;
+}
+
+function read(name: string, path: string): string {
+  try {
+    return readFileSync(path, 'utf8');
+  } catch (cause) {
+    throw new ConfigError(`${path}, which ${name} names, cannot be read: ${whyUnreadable(cause)}.`, { cause });
+  }
+}

@@ -1,0 +1,154 @@
+/** The configs of tiered storage (KIP-405, KIP-950, KIP-1241): their effective values, and Kafka's checks of them. */
+
+import { KafkaError } from '../../../protocol/errors.ts';
+import { ConfigError } from '../../common/config/config-error.ts';
+import type { TieringConfig } from '../log/log-config.ts';
+import type { BrokerConfig } from './broker-config.ts';
+import type { topicKeys } from './catalogue/topic.ts';
+import type { Settings } from './settings.ts';
+import { isInternalTopic, REMOTE_METADATA_TOPIC } from './system-topics.ts';
+import { splitList } from './value.ts';
+
+export const REMOTE_STORAGE_ENABLE = 'remote.storage.enable';
+/**
+ * The stored value of `remote.storage.enable` if it comes from the broker's default, not from the user. Kafka ignores the case of
+ * booleans, so it reads `true` (ADR 0073).
+ */
+export const TIERED_BY_DEFAULT = 'tRuE';
+
+/** Whether a stored topic config stands for a default of the broker. */
+export function isStoredDefault(name: string, value: string | undefined): boolean {
+  return name === REMOTE_STORAGE_ENABLE && value === TIERED_BY_DEFAULT;
+}
+
+/** A topic's effective value in Kafka's notation. */
+export type TopicText = (name: keyof typeof topicKeys) => string;
+
+const AS_RETENTION = -2;
+const NO_LIMIT = -1;
+const UNITS = ['bytes', 'ms'] as const;
+const SYSTEM_ENABLE = 'remote.log.storage.system.enable';
+
+/** Internal topics are never tiered. */
+export function staysLocal(topic: string): boolean {
+  return isInternalTopic(topic) || topic === REMOTE_METADATA_TOPIC;
+}
+
+/** Whether this node has a store. Kafka's switch is not needed, but can turn it off. */
+export function hasRemoteStorage(config: BrokerConfig): boolean {
+  const isOff = config.original(SYSTEM_ENABLE) !== undefined && !config.remoteLogStorageSystemEnable;
+  return Boolean(config.samsaRemoteStorage) && !isOff;
+}
+
+/** A node that is only a controller needs no store, so Kafka's switch is enough there. */
+export function allowsTieredTopics(config: BrokerConfig): boolean {
+  return hasRemoteStorage(config) || (config.remoteLogStorageSystemEnable && !config.roles.broker);
+}
+
+export function tieringOf(text: TopicText): TieringConfig | null {
+  if (text(REMOTE_STORAGE_ENABLE) !== 'true') return null;
+  const lag = (unit: 'ms' | 'bytes'): number => {
+    const own = Number(text(`remote.copy.lag.${unit}`));
+    return own === NO_LIMIT ? localRetention(text, unit) : own;
+  };
+  return {
+    isCopying: text('remote.log.copy.disable') !== 'true',
+    localRetentionMs: localRetention(text, 'ms'),
+    localRetentionBytes: localRetention(text, 'bytes'),
+    copyLagMs: lag('ms'),
+    copyLagBytes: lag('bytes'),
+  };
+}
+
+function localRetention(text: TopicText, unit: 'ms' | 'bytes'): number {
+  const own = Number(text(`local.retention.${unit}`));
+  return own === AS_RETENTION ? Math.max(Number(text(`retention.${unit}`)), NO_LIMIT) : own;
+}
+
+function isCompacted(text: TopicText): boolean {
+  return splitList(text('cleanup.policy')).includes('compact');
+}
+
+/**
+ * Throws INVALID_CONFIG with Kafka's message (`LogConfig.validateTopicLogConfigValues`).
+ * @param wasTiered whether the topic has `remote.storage.enable` before the change
+ */
+export function validateTiering(
+  broker: BrokerConfig,
+  topic: string,
+  text: TopicText,
+  { overrides, wasTiered }: { readonly overrides: ReadonlyMap<string, string>; readonly wasTiered: boolean },
+): void {
+  const isByDefault = wasTiered && overrides.get(REMOTE_STORAGE_ENABLE) === TIERED_BY_DEFAULT;
+  const limits = isByDefault ? withoutBrokerLimits(text, overrides) : text;
+  const fault =
+    text(REMOTE_STORAGE_ENABLE) === 'true' ? faultOfTiered(broker, topic, text, limits) : faultOfLocal(text, wasTiered);
+  if (fault !== undefined) throw new KafkaError('INVALID_CONFIG', isByDefault ? `${fault} ${TIERED_BY_BROKER}` : fault);
+}
+
+const TIERED_BY_BROKER =
+  'The topic is tiered because the broker has samsa.remote.storage. To end that and delete its remote data, set ' +
+  '`remote.storage.enable=false,remote.log.delete.on.disable=true`.';
+
+/** A user who did not ask for tiering may set a retention below the broker's limits for tiered topics. The total retention wins. */
+function withoutBrokerLimits(text: TopicText, overrides: ReadonlyMap<string, string>): TopicText {
+  return (name) => {
+    if (overrides.has(name)) return text(name);
+    if (name.startsWith('local.retention.')) return String(AS_RETENTION);
+    return name.startsWith('remote.copy.lag.') ? '0' : text(name);
+  };
+}
+
+/** The broker's defaults for local retention must fit its total retention. Throws `ConfigError`. */
+export function checkLocalRetention(settings: Settings, text: TopicText): void {
+  const fault = settings.text('samsa.remote.storage') ? faultOfLimits(text) : undefined;
+  if (fault !== undefined) throw new ConfigError(`The defaults for topics (log.…) do not fit together. ${fault}`);
+}
+
+function faultOfLocal(text: TopicText, wasTiered: boolean): string | undefined {
+  if (!wasTiered || text('remote.log.delete.on.disable') === 'true') return undefined;
+  return (
+    'It is invalid to disable remote storage without deleting remote data. If you want to keep the remote data and turn to ' +
+    'read only, please set `remote.storage.enable=true,remote.log.copy.disable=true`. If you want to disable remote storage ' +
+    'and delete all remote data, please set `remote.storage.enable=false,remote.log.delete.on.disable=true`.'
+  );
+}
+
+function faultOfTiered(broker: BrokerConfig, topic: string, text: TopicText, limits: TopicText): string | undefined {
+  if (!allowsTieredTopics(broker)) {
+    return 'Tiered Storage functionality is disabled in the broker. Topic cannot be configured with remote log storage.';
+  }
+  if (isCompacted(text)) {
+    return 'Remote log storage only supports topics with cleanup.policy=delete or cleanup.policy being an empty list.';
+  }
+  if (staysLocal(topic)) return `Remote log storage does not support the internal topic ${topic}.`;
+  const differing = UNITS.find(
+    (unit) => localRetention(text, unit) !== Math.max(Number(text(`retention.${unit}`)), NO_LIMIT),
+  );
+  const fault = faultOfLimits(limits);
+  if (fault !== undefined || differing === undefined || text('remote.log.copy.disable') !== 'true') return fault;
+  return (
+    `When \`remote.log.copy.disable\` is set to true, the \`local.retention.${differing}\` and \`retention.${differing}\` must ` +
+    'be set to the identical value because there will be no more logs copied to the remote storage.'
+  );
+}
+
+function faultOfLimits(text: TopicText): string | undefined {
+  for (const unit of UNITS) {
+    const [total, local, lag] = [`retention.${unit}`, `local.retention.${unit}`, `remote.copy.lag.${unit}`] as const;
+    const invalid = (name: typeof local | typeof lag, why: string): string =>
+      `Invalid value ${text(name)} for configuration ${name}: ${why}`;
+    const localLimit = localRetention(text, unit);
+    if (Number(text(total)) >= 0) {
+      if (localLimit === NO_LIMIT)
+        return invalid(local, `Value must not be -1 as ${total} value is set as ${text(total)}.`);
+      if (localLimit > Number(text(total))) {
+        return invalid(local, `Value must not be more than ${total} property value: ${text(total)}`);
+      }
+    }
+    if (localLimit >= 0 && Number(text(lag)) > localLimit) {
+      return invalid(lag, `Value must not exceed ${local} (effective value: ${localLimit})`);
+    }
+  }
+  return undefined;
+}

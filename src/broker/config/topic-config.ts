@@ -1,0 +1,202 @@
+/** The configuration of a topic: its own values over the broker's defaults, which have other names and units. */
+import { KafkaError } from '../../../protocol/errors.ts';
+import { didYouMean } from '../../common/collections/closest-name.ts';
+import { InvalidValueError } from '../../common/config/config-error.ts';
+import type { LogConfig } from '../log/log-config.ts';
+import type { ActedOnTopicKey } from './acted-on.ts';
+import type { BrokerConfig } from './broker-config.ts';
+import type { ConfigKey } from './catalogue/key.ts';
+import { topicKeys } from './catalogue/topic.ts';
+import { topicSynonyms } from './catalogue/topic-synonyms.ts';
+import type { Settings } from './settings.ts';
+import {
+  allowsTieredTopics,
+  REMOTE_STORAGE_ENABLE,
+  TIERED_BY_DEFAULT,
+  type TopicText,
+  tieringOf,
+  validateTiering,
+} from './tiered-storage.ts';
+import { type ParsedValue, parseValue, splitList } from './value.ts';
+
+type TopicKey = keyof typeof topicKeys;
+
+const catalogue: ReadonlyMap<string, ConfigKey> = new Map(Object.entries(topicKeys));
+const synonyms: ReadonlyMap<string, readonly string[]> = new Map(Object.entries(topicSynonyms));
+
+const MS_PER_UNIT: readonly (readonly [suffix: string, ms: number])[] = [
+  ['.hours', 3_600_000],
+  ['.minutes', 60_000],
+];
+
+export function findTopicKey(name: string): ConfigKey | undefined {
+  return catalogue.get(name);
+}
+
+/** As `validateTopicConfigs`, with a suggestion after Kafka's message. */
+export function refuseUnknownTopicConfigs(configs: object = {}): void {
+  const unknown = Object.keys(configs).find((name) => !catalogue.has(name));
+  if (unknown === undefined) return;
+  throw invalid(`Unknown topic config name: ${unknown}.${didYouMean(unknown, [...catalogue.keys()])}`);
+}
+
+/** The effective value for a topic with `overrides`. Throws `InvalidValueError` for an invalid override. */
+export function topicValue(settings: Settings, overrides: ReadonlyMap<string, string>, name: TopicKey): ParsedValue {
+  const key = topicKeys[name];
+  const override = overrides.get(name);
+  const text = override ?? brokerDefault(settings, name);
+  return text === null ? { value: null, text: '' } : parseValue(name, key, text);
+}
+
+/** Converts the value of a key that counts hours or minutes. A negative one means no limit. */
+export function inMilliseconds(name: string, text: string): string {
+  const unit = MS_PER_UNIT.find(([suffix]) => name.endsWith(suffix));
+  if (unit === undefined) return text;
+  return text.startsWith('-') ? '-1' : String(Number(text) * unit[1]);
+}
+
+/** The default of `name` as text: the first of its broker keys that is set, converted to ms. */
+export function brokerDefault(settings: Settings, name: TopicKey): string | null {
+  for (const synonym of synonyms.get(name) ?? []) {
+    const text = settings.text(synonym);
+    if (text === null || text === undefined) continue;
+    const inMs = inMilliseconds(synonym, text);
+    return name === 'retention.ms' && inMs.startsWith('-') ? '-1' : inMs;
+  }
+  return catalogue.get(name)?.default ?? null;
+}
+
+/** The settings for the logs of a topic with `overrides`. */
+export function logConfigFor(broker: BrokerConfig, overrides: ReadonlyMap<string, string>): LogConfig {
+  const { settings } = broker;
+  const number = (name: ActedOnTopicKey): number => Number(topicValue(settings, overrides, name).value);
+  const text = (name: ActedOnTopicKey): string => topicValue(settings, overrides, name).text;
+  const internalSegmentBytes = topicValue(settings, overrides, 'internal.segment.bytes').value;
+  const tiering = tieringOf(topicTexts(settings, overrides));
+  // A tiered topic can only inherit `compact`, from a later default of the broker. That must not end its tiering.
+  const policies = text('cleanup.policy')
+    .split(',')
+    .filter((policy) => tiering === null || policy !== 'compact');
+  return {
+    segmentBytes: internalSegmentBytes === null ? number('segment.bytes') : Number(internalSegmentBytes),
+    segmentMs: number('segment.ms'),
+    segmentJitterMs: number('segment.jitter.ms'),
+    segmentIndexBytes: number('segment.index.bytes'),
+    retentionMs: number('retention.ms'),
+    retentionBytes: number('retention.bytes'),
+    indexIntervalBytes: number('index.interval.bytes'),
+    maxMessageBytes: number('max.message.bytes'),
+    maxDecompressedMessageBytes: number('max.decompressed.message.bytes'),
+    cleanupPolicy: new Set(CLEANUP_POLICIES.filter((policy) => policies.includes(policy))),
+    minCleanableDirtyRatio: number('min.cleanable.dirty.ratio'),
+    minCompactionLagMs: number('min.compaction.lag.ms'),
+    maxCompactionLagMs: number('max.compaction.lag.ms'),
+    deleteRetentionMs: number('delete.retention.ms'),
+    compressionType: COMPRESSION_TYPES.find((type) => type === text('compression.type')) ?? 'producer',
+    compressionLevels: {
+      gzip: number('compression.gzip.level'),
+      lz4: number('compression.lz4.level'),
+      zstd: number('compression.zstd.level'),
+    },
+    checkCompressedRecords: broker.samsaLogCheckCompressedRecords,
+    messageTimestampType: text('message.timestamp.type') === 'LogAppendTime' ? 'LogAppendTime' : 'CreateTime',
+    messageTimestampBeforeMaxMs: number('message.timestamp.before.max.ms'),
+    messageTimestampAfterMaxMs: number('message.timestamp.after.max.ms'),
+    flushMessages: number('flush.messages'),
+    flushMs: number('flush.ms'),
+    fileDeleteDelayMs: number('file.delete.delay.ms'),
+    preallocate: topicValue(settings, overrides, 'preallocate').value === true,
+    minInsyncReplicas: number('min.insync.replicas'),
+    throttledReplicas: {
+      leader: splitList(text('leader.replication.throttled.replicas')),
+      follower: splitList(text('follower.replication.throttled.replicas')),
+    },
+    tiering,
+  };
+}
+
+/** The effective values of a topic with `overrides`. */
+export function topicTexts(settings: Settings, overrides: ReadonlyMap<string, string> = new Map()): TopicText {
+  return (name) => topicValue(settings, overrides, name).text;
+}
+
+const CLEANUP_POLICIES = ['delete', 'compact'] as const;
+const COMPRESSION_TYPES = ['uncompressed', 'gzip', 'snappy', 'lz4', 'zstd', 'producer'] as const;
+
+/**
+ * Checks a topic's overrides in Kafka's order: names, values, and relations between them. Throws `KafkaError`
+ * INVALID_CONFIG with Kafka's message. `before` are the overrides of an existing topic.
+ */
+export function validateTopicConfigs(
+  broker: BrokerConfig,
+  overrides: ReadonlyMap<string, string>,
+  { topic = '', before }: { readonly topic?: string; readonly before?: ReadonlyMap<string, string> } = {},
+): void {
+  for (const name of overrides.keys()) if (!catalogue.has(name)) throw invalid(`Unknown topic config name: ${name}`);
+  for (const [name, value] of overrides) checkValue(name, catalogue.get(name)!, value);
+  const minimum = topicValue(broker.settings, overrides, 'min.compaction.lag.ms');
+  const maximum = topicValue(broker.settings, overrides, 'max.compaction.lag.ms');
+  if (BigInt(minimum.text) > BigInt(maximum.text)) {
+    throw invalid(
+      `conflict topic config setting min.compaction.lag.ms (${minimum.text}) > max.compaction.lag.ms (${maximum.text})`,
+    );
+  }
+  const wasTiered = topicTexts(broker.settings, before)(REMOTE_STORAGE_ENABLE) === 'true';
+  validateTiering(broker, topic, topicTexts(broker.settings, overrides), { overrides, wasTiered });
+}
+
+/**
+ * The overrides of a new topic. With a store it is tiered, unless it says otherwise or cannot be tiered. The value is
+ * stored with the topic, so that Apache Kafka knows it, too.
+ */
+export function newTopicOverrides(
+  broker: BrokerConfig,
+  topic: string,
+  wanted: ReadonlyMap<string, string>,
+): ReadonlyMap<string, string> {
+  if (wanted.has(REMOTE_STORAGE_ENABLE) || !isTieredByDefault(broker, topic)) return wanted;
+  const tiered = new Map([...wanted, [REMOTE_STORAGE_ENABLE, TIERED_BY_DEFAULT]]);
+  try {
+    validateTopicConfigs(broker, tiered, { topic });
+    return tiered;
+  } catch (error) {
+    if (!(error instanceof KafkaError)) throw error;
+    // A user who sets limits for tiering wants to hear why they do not work.
+    return [...wanted.keys()].some((name) => /^(local\.retention|remote\.copy)\./.test(name)) ? tiered : wanted;
+  }
+}
+
+/**
+ * The value to store if a change removes a topic's config; null for most. A tiered topic returns to the broker's default, unless the user
+ * enabled tiering and now ends it the way Kafka allows.
+ * @param after the topic's configs after the change
+ */
+export function storedTopicDefault(
+  broker: BrokerConfig,
+  topic: string,
+  key: string,
+  { before, after }: { readonly before: ReadonlyMap<string, string>; readonly after: ReadonlyMap<string, string> },
+): string | null {
+  if (key !== REMOTE_STORAGE_ENABLE) return null;
+  if (before.get(key) === TIERED_BY_DEFAULT) return TIERED_BY_DEFAULT;
+  const wasTiered = topicTexts(broker.settings, before)(key) === 'true';
+  const mayEnd = after.get('remote.log.delete.on.disable')?.trim().toLowerCase() === 'true';
+  return wasTiered && !mayEnd && isTieredByDefault(broker, topic) ? TIERED_BY_DEFAULT : null;
+}
+
+function isTieredByDefault(broker: BrokerConfig, topic: string): boolean {
+  return allowsTieredTopics(broker) && broker.samsaRemoteStorageForNewTopics && !topic.startsWith('__');
+}
+
+function checkValue(name: string, key: ConfigKey, value: string): void {
+  try {
+    parseValue(name, key, value);
+  } catch (cause) {
+    if (!(cause instanceof InvalidValueError)) throw cause;
+    throw new KafkaError('INVALID_CONFIG', cause.kafkaMessage, { cause });
+  }
+}
+
+function invalid(message: string): KafkaError {
+  return new KafkaError('INVALID_CONFIG', message);
+}

@@ -1,0 +1,124 @@
+/**
+ * The assignor of share groups. Each partition has one member at least, and several if there are more members than
+ * partitions. Members have about the same number of partitions. Kafka's `SimpleAssignor`.
+ */
+import type { Job } from '../../../../common/platform/workers/executor.ts';
+import type { GroupAssignment, GroupSpec } from './assignor.ts';
+
+export interface ShareGroupSpec extends Pick<GroupSpec, 'members' | 'isHomogeneous'> {
+  /** The partitions whose share state is initialized, by topic id. Members get no others. */
+  readonly partitions: ReadonlyMap<string, readonly number[]>;
+}
+
+interface Partition {
+  readonly topicId: string;
+  readonly number: number;
+  readonly members: Set<Member>;
+}
+
+interface Member {
+  readonly id: string;
+  readonly partitions: Set<Partition>;
+}
+
+/** Partitions that are balanced together, and their subscribers, with the assignment so far. */
+interface Pool {
+  readonly partitions: readonly Partition[];
+  readonly members: readonly Member[];
+}
+
+export const simpleAssignor: Job<ShareGroupSpec, GroupAssignment> = {
+  name: 'simple',
+  *run(group) {
+    const targets = new Map(Array.from(group.members.keys(), (id) => [id, new Map<string, number[]>()]));
+    for (const topicIds of poolsOf(group)) {
+      const pool = yield* createPool(group, topicIds);
+      yield* balance(pool);
+      for (const { topicId, number, members } of pool.partitions) {
+        yield;
+        for (const { id } of members) {
+          const numbers = targets.get(id)!.get(topicId);
+          if (numbers === undefined) targets.get(id)!.set(topicId, [number]);
+          else numbers.push(number);
+        }
+      }
+    }
+    return targets;
+  },
+};
+
+/** Each topic is balanced on its own, unless all members subscribe to the same topics. */
+function poolsOf({ members, isHomogeneous }: ShareGroupSpec): Iterable<readonly string[]> {
+  if (isHomogeneous) return Array.from(members.values(), ({ topicIds }) => [...topicIds]).slice(0, 1);
+  const subscribed = new Set<string>();
+  for (const { topicIds } of members.values()) for (const id of topicIds) subscribed.add(id);
+  return Array.from(subscribed, (id) => [id]);
+}
+
+function* createPool(group: ShareGroupSpec, topicIds: readonly string[]): Generator<undefined, Pool> {
+  const topics = topicIds.map((topicId) => {
+    const numbers = group.partitions.get(topicId) ?? [];
+    return new Map(numbers.map((number): [number, Partition] => [number, { topicId, number, members: new Set() }]));
+  });
+  const members: Member[] = [];
+  for (const [id, { topicIds: subscribed, assignment }] of group.members) {
+    yield;
+    if (!topicIds.some((topicId) => subscribed.has(topicId))) continue;
+    const member: Member = { id, partitions: new Set() };
+    members.push(member);
+    for (const [index, topicId] of topicIds.entries()) {
+      for (const number of assignment.get(topicId) ?? []) {
+        const partition = topics[index]!.get(number);
+        if (partition !== undefined) assign(partition, member);
+      }
+    }
+  }
+  return { partitions: topics.flatMap((topic) => [...topic.values()]), members };
+}
+
+function* balance({ partitions, members }: Pool): Generator<undefined, void> {
+  if (partitions.length === 0) return;
+  /** The number of members that each partition should have. */
+  const sharing = Math.ceil(members.length / partitions.length);
+  const total = sharing * partitions.length;
+  const quotas = members.map((member, index) => ({
+    member,
+    quota: Math.ceil((total * (index + 1)) / members.length) - Math.ceil((total * index) / members.length),
+  }));
+  // Members with too many partitions lose those first that have too many members.
+  for (const least of [sharing, 0]) {
+    for (const { member, quota } of quotas) {
+      yield;
+      for (const partition of member.partitions) {
+        if (member.partitions.size > quota && partition.members.size > least) revoke(partition, member);
+      }
+    }
+  }
+  for (const partition of partitions) {
+    yield;
+    for (const member of partition.members) if (partition.members.size > sharing) revoke(partition, member);
+  }
+  const unfilled = new Set(quotas);
+  for (const partition of partitions) {
+    yield;
+    let tries = unfilled.size;
+    for (const entry of unfilled) {
+      if (partition.members.size === sharing || tries-- === 0) break;
+      // Members with room go to the end of the queue.
+      unfilled.delete(entry);
+      const { member, quota } = entry;
+      if (member.partitions.size < quota) assign(partition, member);
+      if (member.partitions.size < quota) unfilled.add(entry);
+    }
+  }
+}
+
+function assign(partition: Partition, member: Member): void {
+  partition.members.add(member);
+  member.partitions.add(partition);
+}
+
+function revoke(partition: Partition, member: Member): void {
+  partition.members.delete(member);
+  member.partitions.delete(partition);
+}

@@ -1,0 +1,134 @@
+/** The classic groups of a partition that are in memory, and the services that they need. */
+
+import { KafkaError } from '../../../../../protocol/errors.ts';
+import type { Clock } from '../../../../common/platform/clock.ts';
+import type { Logger } from '../../../../common/platform/logging/logger.ts';
+import type { Random } from '../../../../common/platform/random.ts';
+import type { Decision } from '../../runtime/decision.ts';
+import type { ShardTimers } from '../../runtime/shard-timers.ts';
+import type { StateLedger } from '../../runtime/state-budget.ts';
+import type { GroupCoordinatorConfig } from '../config.ts';
+import { GROUP_BYTES, type GroupMetadataValue, type GroupRecord } from '../group-records.ts';
+import type { ClassicGroup } from './group.ts';
+import { groupFromRecord, newClassicGroup } from './group-record.ts';
+
+export type GroupDecision<T = void> = Decision<GroupRecord, T>;
+
+export const NOTHING: GroupDecision = { records: [], response: undefined };
+
+export interface ClassicGroupsOptions {
+  readonly ledger: StateLedger;
+  readonly timers: ShardTimers<GroupRecord>;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly random: Random;
+  readonly config: GroupCoordinatorConfig;
+  /**
+   * The group's state in the log: its metadata; null for a group that has only offsets; undefined if there is no such
+   * classic group.
+   */
+  saved(groupId: string): GroupMetadataValue | null | undefined;
+}
+
+export class ClassicGroups {
+  readonly ledger: StateLedger;
+  readonly timers: ShardTimers<GroupRecord>;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly random: Random;
+  readonly config: GroupCoordinatorConfig;
+  /**
+   * By group and member id: the epochs of members whose consumer group has become classic, until its first generation. With them
+   * the members can commit and give up their partitions in order. The record has a later generation, so that they also join again
+   * if another broker takes over.
+   */
+  readonly formerEpochs = new Map<string, ReadonlyMap<string, number>>();
+  readonly saved: ClassicGroupsOptions['saved'];
+  readonly #live = new Map<string, ClassicGroup>();
+
+  constructor(options: ClassicGroupsOptions) {
+    this.ledger = options.ledger;
+    this.timers = options.timers;
+    this.clock = options.clock;
+    this.logger = options.logger;
+    this.random = options.random;
+    this.config = options.config;
+    this.saved = options.saved;
+  }
+
+  /** Returns the group. If only its record exists, creates it from that. */
+  get(groupId: string): ClassicGroup | undefined {
+    const live = this.#live.get(groupId);
+    if (live !== undefined) return live;
+    const saved = this.saved(groupId);
+    if (saved === undefined) return undefined;
+    const group = this.peek(groupId, saved);
+    if (saved !== null) this.#live.set(groupId, group);
+    return group;
+  }
+
+  /** A member joins. Until then, a group that has only offsets is not kept in memory, because nobody would pay for it. */
+  keep(group: ClassicGroup): void {
+    if (this.#live.has(group.groupId)) return;
+    this.#live.set(group.groupId, group);
+    group.charge = this.ledger.charge(GROUP_BYTES);
+  }
+
+  /** A group for reading, which stays in memory only if it is there already. */
+  peek(groupId: string, saved: GroupMetadataValue | null): ClassicGroup {
+    const live = this.#live.get(groupId);
+    if (live !== undefined) return live;
+    return saved === null ? newClassicGroup(groupId, this.clock.now()) : groupFromRecord(groupId, saved);
+  }
+
+  /** @throws ILLEGAL_GENERATION */
+  checkGeneration({ groupId, generationId: current }: ClassicGroup, memberId: string, generationId: number): void {
+    if (generationId === current || generationId === this.formerEpochs.get(groupId)?.get(memberId)) return;
+    throw new KafkaError('ILLEGAL_GENERATION', `group ${groupId} is in generation ${current}, not ${generationId}`);
+  }
+
+  /** The number of members that wait for others of their group. */
+  countWaiting(): number {
+    let count = 0;
+    for (const group of this.#live.values()) count += group.numAwaiting;
+    return count;
+  }
+
+  /** Creates a group. The caller's decision must contain its first record. */
+  create(groupId: string): ClassicGroup {
+    const group = newClassicGroup(groupId, this.clock.now());
+    this.#live.set(groupId, group);
+    return group;
+  }
+
+  /**
+   * Removes a group that was deleted or moved to another broker. Returns it, so that its waiting requests can be
+   * answered.
+   */
+  drop(groupId: string): ClassicGroup | undefined {
+    const group = this.#live.get(groupId);
+    this.#live.delete(groupId);
+    this.formerEpochs.delete(groupId);
+    group?.releaseCharges();
+    group?.transition('DEAD', this.clock.now());
+    return group;
+  }
+
+  living(): ClassicGroup[] {
+    return [...this.#live.values()];
+  }
+}
+
+// The keys of a group's timers.
+
+export function sessionTimer(groupId: string, memberId: string): string {
+  return `heartbeat-${groupId}-${memberId}`;
+}
+
+export function joinTimer(groupId: string): string {
+  return `join-${groupId}`;
+}
+
+export function syncTimer(groupId: string): string {
+  return `sync-${groupId}`;
+}

@@ -1,0 +1,18 @@
+/** Heartbeat. */
+import { KafkaError } from '../../../../../protocol/errors.ts';
+import type { HeartbeatRequest } from '../requests.ts';
+import { type ClassicGroups, type GroupDecision, NOTHING } from './classic-groups.ts';
+import { restartSession } from './rebalance.ts';
+
+/** @throws UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID, ILLEGAL_GENERATION, REBALANCE_IN_PROGRESS */
+export function heartbeat(groups: ClassicGroups, request: HeartbeatRequest): GroupDecision {
+  const { groupId, memberId, groupInstanceId, generationId } = request;
+  const group = groups.get(groupId);
+  if (group === undefined) throw new KafkaError('UNKNOWN_MEMBER_ID', `there is no group ${groupId}`);
+  const member = group.checkMember(memberId, groupInstanceId);
+  groups.checkGeneration(group, memberId, generationId);
+  restartSession(groups, group, member);
+  if (group.isIn('PREPARING_REBALANCE'))
+    throw new KafkaError('REBALANCE_IN_PROGRESS', `group ${groupId} is rebalancing`);
+  return NOTHING;
+}

@@ -1,0 +1,48 @@
+/** LeaveGroup, of one member or several. */
+import { type ErrorName, toKafkaError } from '../../../../../protocol/errors.ts';
+import type { Leaver } from '../requests.ts';
+import { type ClassicGroups, type GroupDecision, NOTHING, sessionTimer } from './classic-groups.ts';
+import type { ClassicGroup } from './group.ts';
+import { completeJoinIfAllJoined, prepareRebalance, removeMember } from './rebalance.ts';
+
+/** Returns an error for each leaver, or NONE. */
+export function leaveGroup(
+  groups: ClassicGroups,
+  groupId: string,
+  leavers: readonly Leaver[],
+): GroupDecision<ErrorName[]> {
+  const group = groups.get(groupId);
+  if (group === undefined) return { records: [], response: leavers.map(() => 'UNKNOWN_MEMBER_ID') };
+  const response = leavers.map((leaver) => leave(groups, group, leaver));
+  const left = response.filter((error) => error === 'NONE').length;
+  return { ...(left === 0 ? NOTHING : afterLeaving(groups, group, left)), response };
+}
+
+function leave(groups: ClassicGroups, group: ClassicGroup, leaver: Leaver): ErrorName {
+  const { groupId } = group;
+  if (group.pendingJoin.has(leaver.memberId)) {
+    groups.timers.cancel(sessionTimer(groupId, leaver.memberId));
+    group.remove(leaver.memberId);
+    return 'NONE';
+  }
+  try {
+    const memberId = memberIdOf(group, leaver);
+    const member = group.checkMember(memberId, leaver.groupInstanceId);
+    removeMember(groups, group, member);
+    groups.logger.info({ groupId, memberId, reason: leaver.reason ?? 'not provided' }, 'member leaves its group');
+    return 'NONE';
+  } catch (failure) {
+    return toKafkaError(failure).error;
+  }
+}
+
+/** Administrators may name a static member by its instance id only. */
+function memberIdOf(group: ClassicGroup, { memberId, groupInstanceId }: Leaver): string {
+  if (memberId !== '' || groupInstanceId === null) return memberId;
+  return group.staticMemberId(groupInstanceId) ?? memberId;
+}
+
+function afterLeaving(groups: ClassicGroups, group: ClassicGroup, count: number): GroupDecision {
+  if (group.isIn('STABLE', 'COMPLETING_REBALANCE')) return prepareRebalance(groups, group, `${count} members left`);
+  return completeJoinIfAllJoined(groups, group);
+}

@@ -1,0 +1,222 @@
+/** The rebalance of a classic group: waits for members to join, then for the leader's assignment. */
+
+import type { ErrorName } from '../../../../../protocol/errors.ts';
+import { heapBytes } from '../../../../common/collections/heap-bytes.ts';
+import type { Generation, JoinResult } from '../requests.ts';
+import {
+  type ClassicGroups,
+  type GroupDecision,
+  joinTimer,
+  NOTHING,
+  sessionTimer,
+  syncTimer,
+} from './classic-groups.ts';
+import type { ClassicGroup } from './group.ts';
+import { groupRecord } from './group-record.ts';
+import type { ClassicMember } from './member.ts';
+
+// Sessions
+
+export function restartSession(
+  groups: ClassicGroups,
+  group: ClassicGroup,
+  { memberId, sessionTimeoutMs }: ClassicMember,
+  timeoutMs = sessionTimeoutMs,
+): void {
+  const { groupId } = group;
+  groups.timers.schedule(sessionTimer(groupId, memberId), timeoutMs, () => expireSession(groups, groupId, memberId));
+}
+
+/** Starts the timer of a member id that was assigned. The member must join before it expires. */
+export function startPendingSession(
+  groups: ClassicGroups,
+  { groupId }: ClassicGroup,
+  memberId: string,
+  timeoutMs: number,
+): void {
+  groups.timers.schedule(sessionTimer(groupId, memberId), timeoutMs, () => expireSession(groups, groupId, memberId));
+}
+
+function expireSession(groups: ClassicGroups, groupId: string, memberId: string): GroupDecision {
+  const group = groups.get(groupId);
+  if (group === undefined) return NOTHING;
+  if (group.pendingJoin.has(memberId)) return removePending(groups, group, memberId);
+  const member = group.member(memberId);
+  if (member === undefined || member.isExcused) return NOTHING;
+  groups.logger.info(
+    { groupId, memberId },
+    'a member is removed from its group: its session expired without a heartbeat',
+  );
+  removeMember(groups, group, member);
+  if (group.isIn('STABLE', 'COMPLETING_REBALANCE')) {
+    return rebalanceOrCompleteJoin(groups, group, `the session of ${memberId} expired`);
+  }
+  return group.isIn('PREPARING_REBALANCE') && group.hasAllJoined ? completeJoin(groups, group) : NOTHING;
+}
+
+export function removePending(groups: ClassicGroups, group: ClassicGroup, memberId: string): GroupDecision {
+  groups.timers.cancel(sessionTimer(group.groupId, memberId));
+  group.remove(memberId);
+  return group.isIn('PREPARING_REBALANCE') && group.hasAllJoined ? completeJoin(groups, group) : NOTHING;
+}
+
+/** Removes a member. If its JoinGroup is waiting, the answer tells it to join as a new member. */
+export function removeMember(groups: ClassicGroups, group: ClassicGroup, member: ClassicMember): void {
+  groups.timers.cancel(sessionTimer(group.groupId, member.memberId));
+  member.answerJoin({ error: 'UNKNOWN_MEMBER_ID', memberId: '' });
+  member.answerSync({ error: 'UNKNOWN_MEMBER_ID' });
+  group.remove(member.memberId);
+}
+
+// Preparing
+
+export function rebalanceOrCompleteJoin(groups: ClassicGroups, group: ClassicGroup, reason: string): GroupDecision {
+  return group.canRebalance ? prepareRebalance(groups, group, reason) : completeJoinIfAllJoined(groups, group);
+}
+
+export function prepareRebalance(groups: ClassicGroups, group: ClassicGroup, reason: string): GroupDecision {
+  const { groupId } = group;
+  if (group.isIn('COMPLETING_REBALANCE')) failSyncs(groups, group, 'REBALANCE_IN_PROGRESS');
+  group.pendingSync.clear();
+  groups.timers.cancel(syncTimer(groupId));
+
+  const isFirst = group.isIn('EMPTY');
+  group.transition('PREPARING_REBALANCE', groups.clock.now());
+  groups.logger.info({ groupId, generationId: group.generationId, reason }, 'group prepares to rebalance');
+  if (isFirst) {
+    const { initialRebalanceDelayMs: delayMs } = groups.config;
+    scheduleFirstJoin(groups, group, delayMs, Math.max(group.rebalanceTimeoutMs - delayMs, 0));
+    return NOTHING;
+  }
+  if (group.hasAllJoined) return completeJoin(groups, group);
+  scheduleJoin(groups, group);
+  return NOTHING;
+}
+
+export function completeJoinIfAllJoined(groups: ClassicGroups, group: ClassicGroup): GroupDecision {
+  // The first rebalance ends after its delay, even if all known members have joined.
+  const isDue = group.isIn('PREPARING_REBALANCE') && group.previousState !== 'EMPTY' && group.hasAllJoined;
+  return isDue ? completeJoin(groups, group) : NOTHING;
+}
+
+function scheduleJoin(groups: ClassicGroups, { groupId, rebalanceTimeoutMs }: ClassicGroup): void {
+  groups.timers.schedule(joinTimer(groupId), rebalanceTimeoutMs, () => {
+    const group = groups.get(groupId);
+    return group === undefined ? NOTHING : completeJoin(groups, group);
+  });
+}
+
+/** If members joined during the delay of the first rebalance, waits again, up to the rebalance time-out in all. */
+function scheduleFirstJoin(
+  groups: ClassicGroups,
+  { groupId }: ClassicGroup,
+  delayMs: number,
+  remainingMs: number,
+): void {
+  groups.timers.schedule(joinTimer(groupId), delayMs, () => {
+    const group = groups.get(groupId);
+    if (group === undefined) return NOTHING;
+    if (!group.newMemberAdded || remainingMs === 0) return completeJoin(groups, group);
+    group.newMemberAdded = false;
+    const nextMs = Math.min(groups.config.initialRebalanceDelayMs, remainingMs);
+    scheduleFirstJoin(groups, group, nextMs, Math.max(remainingMs - delayMs, 0));
+    return NOTHING;
+  });
+}
+
+// Joining is over
+
+function completeJoin(groups: ClassicGroups, group: ClassicGroup): GroupDecision {
+  const { groupId } = group;
+  groups.timers.cancel(joinTimer(groupId));
+  if (!group.isIn('PREPARING_REBALANCE')) return NOTHING;
+
+  const late = group.members().filter((member) => member.awaitingJoin === null && member.groupInstanceId === null);
+  for (const member of late) removeMember(groups, group, member);
+  if (late.length > 0) {
+    groups.logger.info({ groupId, memberIds: late.map(({ memberId }) => memberId) }, 'members did not rejoin in time');
+  }
+
+  if (!group.electJoinedLeader() && group.size > 0) {
+    // Static members remain without rejoining until their sessions expire.
+    groups.logger.warn({ groupId }, 'no member has rejoined; the rebalance continues to wait');
+    scheduleJoin(groups, group);
+    return NOTHING;
+  }
+  group.startGeneration(groups.clock.now());
+  group.charge?.release();
+  group.charge = groups.ledger.charge(heapBytes(group.subscribedTopics));
+  groups.formerEpochs.delete(groupId);
+  if (group.isIn('EMPTY')) return becomeEmpty(groups, group);
+  announceGeneration(groups, group);
+  return NOTHING;
+}
+
+function becomeEmpty(groups: ClassicGroups, group: ClassicGroup): GroupDecision {
+  const { groupId } = group;
+  return {
+    records: [groupRecord(group, new Map())],
+    response: undefined,
+    onCompleted: (error) => {
+      // Harmless: after a crash the members of the previous generation come back and expire.
+      if (error !== null)
+        groups.logger.warn({ groupId, err: error }, 'the record that a group is empty could not be written');
+    },
+  };
+}
+
+function announceGeneration(groups: ClassicGroups, group: ClassicGroup): void {
+  const { groupId, generationId } = group;
+  groups.logger.info({ groupId, generationId, members: group.size }, 'all members have joined');
+  for (const member of group.members()) {
+    member.answerJoin(joinedResult(group, member.memberId));
+    restartSession(groups, group, member);
+    member.isNew = false;
+    group.pendingSync.add(member.memberId);
+  }
+  groups.timers.schedule(syncTimer(groupId), group.rebalanceTimeoutMs, () => expireSync(groups, groupId, generationId));
+}
+
+/** The JoinGroup response for a member. The leader also gets all members' metadata. */
+export function generationFor(group: ClassicGroup, memberId: string): Generation {
+  const { protocolName } = group;
+  const members = group.isLeader(memberId) ? group.members() : [];
+  return {
+    generationId: group.generationId,
+    protocolType: group.protocolType,
+    protocolName,
+    leader: group.leaderId ?? '',
+    members: members.map((member) => ({
+      memberId: member.memberId,
+      groupInstanceId: member.groupInstanceId,
+      metadata: member.metadata(protocolName ?? ''),
+    })),
+  };
+}
+
+export function joinedResult(group: ClassicGroup, memberId: string): JoinResult {
+  return { error: 'NONE', memberId, generation: generationFor(group, memberId) };
+}
+
+function expireSync(groups: ClassicGroups, groupId: string, generationId: number): GroupDecision {
+  const group = groups.get(groupId);
+  if (group === undefined || group.generationId !== generationId) return NOTHING;
+  if (!group.isIn('COMPLETING_REBALANCE', 'STABLE') || group.pendingSync.size === 0) return NOTHING;
+  const memberIds = [...group.pendingSync];
+  for (const memberId of memberIds) {
+    const member = group.member(memberId);
+    if (member !== undefined) removeMember(groups, group, member);
+  }
+  return prepareRebalance(groups, group, `no SyncGroup came from ${memberIds.join(', ')}`);
+}
+
+// Assigning
+
+/** There will be no assignment in this generation. Answers all waiting SyncGroup requests with the reason. */
+export function failSyncs(groups: ClassicGroups, group: ClassicGroup, error: ErrorName): void {
+  group.clearAssignments();
+  for (const member of group.members()) {
+    const wasWaiting = member.answerSync({ error });
+    if (wasWaiting) restartSession(groups, group, member);
+  }
+}

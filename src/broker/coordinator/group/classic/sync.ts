@@ -1,0 +1,112 @@
+/** SyncGroup: the leader sends the assignment, and all members fetch theirs. */
+import { type ErrorName, type KafkaError, toKafkaError } from '../../../../../protocol/errors.ts';
+import { toCoordinatorError } from '../../runtime/errors.ts';
+import type { SyncRequest, SyncResult } from '../requests.ts';
+import { type ClassicGroups, type GroupDecision, NOTHING, syncTimer } from './classic-groups.ts';
+import type { ClassicGroup } from './group.ts';
+import { groupRecord } from './group-record.ts';
+import { type ClassicMember, EMPTY_ASSIGNMENT, type Reply } from './member.ts';
+import { failSyncs, prepareRebalance, restartSession } from './rebalance.ts';
+
+export function syncGroup(groups: ClassicGroups, request: SyncRequest, reply: Reply<SyncResult>): GroupDecision {
+  const group = groups.get(request.groupId);
+  if (group === undefined || group.isIn('EMPTY')) return refuse(reply, 'UNKNOWN_MEMBER_ID');
+  let member: ClassicMember;
+  try {
+    member = group.checkMember(request.memberId, request.groupInstanceId);
+  } catch (failure) {
+    return refuse(reply, toKafkaError(failure).error);
+  }
+  if (request.generationId !== group.generationId) return refuse(reply, 'ILLEGAL_GENERATION');
+  if (disagrees(request.protocolType, group.protocolType) || disagrees(request.protocolName, group.protocolName)) {
+    return refuse(reply, 'INCONSISTENT_GROUP_PROTOCOL');
+  }
+  switch (group.state) {
+    case 'PREPARING_REBALANCE':
+      return refuse(reply, 'REBALANCE_IN_PROGRESS');
+    case 'COMPLETING_REBALANCE':
+      return awaitAssignment(groups, group, member, request, reply);
+    case 'STABLE':
+      noteSynced(groups, group, member);
+      reply(assignedResult(group, member));
+      return NOTHING;
+    default:
+      return refuse(reply, 'COORDINATOR_NOT_AVAILABLE');
+  }
+}
+
+/** Null matches everything. */
+function disagrees(asked: string | null, agreed: string | null): boolean {
+  return asked !== null && agreed !== null && asked !== agreed;
+}
+
+function noteSynced({ timers }: ClassicGroups, group: ClassicGroup, { memberId }: ClassicMember): void {
+  group.pendingSync.delete(memberId);
+  if (group.pendingSync.size === 0) timers.cancel(syncTimer(group.groupId));
+}
+
+function awaitAssignment(
+  groups: ClassicGroups,
+  group: ClassicGroup,
+  member: ClassicMember,
+  request: SyncRequest,
+  reply: Reply<SyncResult>,
+): GroupDecision {
+  if (group.isLeader(member.memberId) && !groups.ledger.admits(addedBytes(groups, request), 'growth')) {
+    return refuse(reply, 'GROUP_MAX_SIZE_REACHED');
+  }
+  // Answers an earlier SyncGroup of the member, probably from a closed connection.
+  member.answerSync({ error: 'REBALANCE_IN_PROGRESS' });
+  member.awaitingSync = reply;
+  noteSynced(groups, group, member);
+  if (!group.isLeader(member.memberId)) return NOTHING;
+
+  const assignments = new Map(
+    group.members().map(({ memberId }) => [memberId, request.assignments.get(memberId) ?? EMPTY_ASSIGNMENT]),
+  );
+  const { generationId } = request;
+  return {
+    records: [groupRecord(group, assignments)],
+    response: undefined,
+    onCompleted: (error) => {
+      // Another rebalance may have begun meanwhile.
+      if (!group.isIn('COMPLETING_REBALANCE') || group.generationId !== generationId) return;
+      if (error === null) assign(groups, group, assignments);
+      else fail(groups, group, error);
+    },
+  };
+}
+
+/** How much larger the assignments are than those of the previous generation. */
+function addedBytes(groups: ClassicGroups, { groupId, assignments }: SyncRequest): number {
+  let bytes = 0;
+  for (const { length } of assignments.values()) bytes += length;
+  for (const { assignment } of groups.saved(groupId)?.members ?? []) bytes -= assignment.length;
+  return bytes;
+}
+
+function assign(groups: ClassicGroups, group: ClassicGroup, assignments: ReadonlyMap<string, Buffer>): void {
+  group.transition('STABLE', groups.clock.now());
+  for (const member of group.members()) {
+    member.assignment = assignments.get(member.memberId) ?? EMPTY_ASSIGNMENT;
+    const wasWaiting = member.answerSync(assignedResult(group, member));
+    // A session that expired while its member was waiting here has no timer any more.
+    if (wasWaiting) restartSession(groups, group, member);
+  }
+}
+
+function fail(groups: ClassicGroups, group: ClassicGroup, error: KafkaError): void {
+  const name = toCoordinatorError(error);
+  failSyncs(groups, group, name);
+  // This creates no records, because no member has rejoined yet.
+  prepareRebalance(groups, group, `the assignment could not be written: ${name}`);
+}
+
+function assignedResult(group: ClassicGroup, { assignment }: ClassicMember): SyncResult {
+  return { error: 'NONE', protocolType: group.protocolType, protocolName: group.protocolName, assignment };
+}
+
+function refuse(reply: Reply<SyncResult>, error: ErrorName): GroupDecision {
+  reply({ error });
+  return NOTHING;
+}

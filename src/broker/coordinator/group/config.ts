@@ -1,0 +1,100 @@
+import type { CompressionType } from '../../../../protocol/records/compression.ts';
+
+/** Configs that can be set for a group. */
+export type GroupNumber =
+  | 'consumer.assignment.interval.ms'
+  | 'consumer.heartbeat.interval.ms'
+  | 'consumer.session.timeout.ms'
+  | 'share.assignment.interval.ms'
+  | 'share.heartbeat.interval.ms'
+  | 'share.session.timeout.ms'
+  | 'streams.acceptable.recovery.lag'
+  | 'streams.assignment.interval.ms'
+  | 'streams.heartbeat.interval.ms'
+  | 'streams.initial.rebalance.delay.ms'
+  | 'streams.num.standby.replicas'
+  | 'streams.session.timeout.ms'
+  | 'streams.task.offset.interval.ms';
+
+export type MigrationPolicy = 'bidirectional' | 'upgrade' | 'downgrade' | 'disabled';
+
+/** The configuration of the group coordinator. Each field is the Kafka key of that name. */
+export interface GroupCoordinatorConfig {
+  /** `group.min.session.timeout.ms` */
+  readonly minSessionTimeoutMs: number;
+  /** `group.max.session.timeout.ms` */
+  readonly maxSessionTimeoutMs: number;
+  /** `group.max.size`, the maximum number of members of a classic group. */
+  readonly maxSize: number;
+  /** `group.initial.rebalance.delay.ms` */
+  readonly initialRebalanceDelayMs: number;
+  /** `group.coordinator.append.linger.ms`; −1 writes a batch when no more work is queued. */
+  readonly appendLingerMs: number;
+  /** `offset.metadata.max.bytes` */
+  readonly offsetMetadataMaxBytes: number;
+  /** `offsets.retention.minutes`, in milliseconds. */
+  readonly offsetsRetentionMs: number;
+  /** `offsets.retention.check.interval.ms` */
+  readonly offsetsRetentionCheckIntervalMs: number;
+  /** `offsets.commit.timeout.ms`: how long a write may take to be committed. */
+  readonly offsetsCommitTimeoutMs: number;
+  /** `offsets.load.buffer.size`: the size of reads while a partition is loaded. */
+  readonly offsetsLoadBufferSize: number;
+  /** `group.consumer.assignors`; the first is the default. */
+  readonly consumerAssignors: readonly string[];
+  /** `group.consumer.max.size`, the maximum number of members of a consumer group. */
+  readonly consumerMaxSize: number;
+  /** `group.consumer.migration.policy`: which groups may change their protocol while members run. */
+  readonly consumerMigrationPolicy: MigrationPolicy;
+  /** `group.consumer.regex.refresh.interval.ms` */
+  readonly regexRefreshIntervalMs: number;
+  /** `group.share.max.size`, the maximum number of members of a share group. */
+  readonly shareMaxSize: number;
+  /** `group.streams.max.size`, the maximum number of members of a streams group. */
+  readonly streamsMaxSize: number;
+  /** A group's `streams.rack.aware.assignment.tags`, or the broker's. */
+  readonly rackAwareTags: (groupId: string) => readonly string[];
+  /** The value of a group's config: its own within the broker's limits, or the broker's. */
+  readonly groupNumber: (groupId: string, name: GroupNumber) => number;
+  /** `offsets.topic.compression.codec`: the compression of appended batches. */
+  readonly compression: CompressionType;
+}
+
+const DEFAULT_GROUP_NUMBERS: Readonly<Record<GroupNumber, number>> = {
+  'consumer.assignment.interval.ms': 0,
+  'consumer.heartbeat.interval.ms': 5_000,
+  'consumer.session.timeout.ms': 45_000,
+  'share.assignment.interval.ms': 0,
+  'share.heartbeat.interval.ms': 5_000,
+  'share.session.timeout.ms': 45_000,
+  'streams.acceptable.recovery.lag': 10_000,
+  'streams.assignment.interval.ms': 0,
+  'streams.heartbeat.interval.ms': 5_000,
+  'streams.initial.rebalance.delay.ms': 0,
+  'streams.num.standby.replicas': 0,
+  'streams.session.timeout.ms': 45_000,
+  'streams.task.offset.interval.ms': 60_000,
+};
+
+/** Kafka's defaults, except that a group's first rebalance does not wait, nor later assignments. */
+export const DEFAULT_GROUP_COORDINATOR_CONFIG: GroupCoordinatorConfig = {
+  minSessionTimeoutMs: 6_000,
+  maxSessionTimeoutMs: 1_800_000,
+  maxSize: 2_147_483_647,
+  initialRebalanceDelayMs: 0,
+  appendLingerMs: -1,
+  offsetMetadataMaxBytes: 4096,
+  offsetsRetentionMs: 7 * 24 * 60 * 60 * 1000,
+  offsetsRetentionCheckIntervalMs: 600_000,
+  offsetsCommitTimeoutMs: 5_000,
+  offsetsLoadBufferSize: 5 * 1024 * 1024,
+  compression: 'none',
+  consumerAssignors: ['uniform', 'range'],
+  consumerMaxSize: 2_147_483_647,
+  consumerMigrationPolicy: 'bidirectional',
+  regexRefreshIntervalMs: 600_000,
+  shareMaxSize: 200,
+  streamsMaxSize: 2_147_483_647,
+  rackAwareTags: () => [],
+  groupNumber: (_groupId, name) => DEFAULT_GROUP_NUMBERS[name],
+};

@@ -1,0 +1,186 @@
+/**
+ * Members of the classic protocol in a consumer group, while the group changes from one protocol to the other. Their generation is
+ * their epoch. The broker assigns their partitions too, and a failed heartbeat tells them to join again for the next step.
+ */
+import { KafkaError } from '../../../../../protocol/errors.ts';
+import { DecodeError } from '../../../../../protocol/wire/decode-error.ts';
+import { randomUuid } from '../../../../common/platform/random.ts';
+import type { Join, Reply } from '../classic/member.ts';
+import { CONSUMER_PROTOCOL_TYPE } from '../classic/protocols.ts';
+import type { GroupState, GroupWrite } from '../group-state.ts';
+import { MemberState } from '../modern/current-assignment.ts';
+import { checkBudget, checkSize, replaceStatic, type Sender, staticMember } from '../modern/members.ts';
+import type { ModernRecord } from '../modern/modern-records.ts';
+import type { HeartbeatRequest, MemberIdentity, SyncRequest, SyncResult } from '../requests.ts';
+import { decodeSubscription, encodeAssignment, toTopicIds } from './classic-protocol.ts';
+import type { ConsumerGroup, ConsumerMember } from './consumer-group.ts';
+import type { Subscription } from './consumer-records.ts';
+import { downgradeSoon } from './migration.ts';
+import { progress } from './progress.ts';
+import { consumerSessions, startStepTimer, stepTimer } from './sessions.ts';
+
+const NOTHING: GroupWrite<void> = { records: [], response: undefined };
+
+/** @throws INCONSISTENT_GROUP_PROTOCOL, GROUP_MAX_SIZE_REACHED, UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID */
+export function joinConsumerGroup(state: GroupState, group: ConsumerGroup, join: Join): GroupWrite<void> {
+  const { groupId, groupInstanceId, protocols, reply } = join;
+  if (state.config.consumerMigrationPolicy === 'disabled' || !accepts(group, join)) {
+    throw inconsistent(`The protocols of the member do not fit those of group ${groupId}.`);
+  }
+  const isNew = join.memberId === '';
+  const memberId = isNew ? randomUuid(state.random) : join.memberId;
+  if (isNew && groupInstanceId === null && join.joinsAgainWithId) {
+    reply({ error: 'MEMBER_ID_REQUIRED', memberId });
+    return NOTHING;
+  }
+  const records: ModernRecord[] = [];
+  const sender = senderOf(group, memberId, groupInstanceId, isNew, records);
+  checkSize(group, sender, state.config.consumerMaxSize);
+  const { subscription, reported } = describe(state, sender.member.subscription, join);
+  checkBudget(state.ledger, group, sender, subscription);
+  const { current } = progress(state, group, { sender, subscription, reported }, records);
+  return {
+    records,
+    response: undefined,
+    onCompleted: (error) => {
+      if (error !== null) return;
+      consumerSessions.start(state, groupId, memberId, subscription);
+      // The member must send SyncGroup in time.
+      startStepTimer(state, groupId, memberId, subscription.rebalanceTimeoutMs);
+      const { name: protocolName } = protocols[0]!;
+      const generation = { generationId: current.epoch, protocolType: CONSUMER_PROTOCOL_TYPE, protocolName };
+      reply({ error: 'NONE', memberId, generation: { ...generation, leader: '', members: [] } });
+      if (sender.replaced !== null) downgradeSoon(state, groupId);
+    },
+  };
+}
+
+function accepts(group: ConsumerGroup, { protocolType, protocols }: Join): boolean {
+  if (protocolType !== CONSUMER_PROTOCOL_TYPE) return false;
+  const others = [...group.members.values()].flatMap(({ subscription }) => subscription.classicMemberMetadata ?? []);
+  return protocols.some(({ name }) =>
+    others.every(({ supportedProtocols }) => supportedProtocols.some((protocol) => protocol.name === name)),
+  );
+}
+
+function senderOf(
+  group: ConsumerGroup,
+  memberId: string,
+  instanceId: string | null,
+  isNew: boolean,
+  records: ModernRecord[],
+): Sender<ConsumerMember> {
+  const replaced = instanceId === null ? undefined : group.instance(instanceId);
+  if (instanceId !== null && !isNew) return { member: staticMember(group, instanceId, memberId), replaced: null };
+  if (replaced !== undefined) return replaceStatic(group, replaced, memberId, records);
+  return { member: group.members.get(memberId) ?? group.newMember(memberId), replaced: null };
+}
+
+function describe(state: GroupState, old: Subscription, join: Join) {
+  const { protocols, sessionTimeoutMs, rebalanceTimeoutMs, clientId, clientHost } = join;
+  try {
+    const { topics, ownedPartitions, rackId } = decodeSubscription(protocols[0]!.metadata);
+    const supportedProtocols = protocols.map(({ name, metadata }) => ({ name, metadata }));
+    const subscription: Subscription = {
+      instanceId: join.groupInstanceId ?? old.instanceId,
+      rackId: rackId || old.rackId,
+      clientId,
+      clientHost,
+      subscribedTopicNames: [...new Set(topics)].sort(),
+      subscribedTopicRegex: '',
+      rebalanceTimeoutMs,
+      serverAssignor: old.serverAssignor,
+      classicMemberMetadata: { sessionTimeoutMs, supportedProtocols },
+    };
+    return { subscription, reported: toTopicIds(state.image(), ownedPartitions) };
+  } catch (failure) {
+    if (failure instanceof DecodeError) throw inconsistent('The subscription cannot be decoded.');
+    throw failure;
+  }
+}
+
+/** @throws the errors of `classicMember`, INCONSISTENT_GROUP_PROTOCOL, REBALANCE_IN_PROGRESS */
+export function syncConsumerGroup(
+  state: GroupState,
+  group: ConsumerGroup,
+  request: SyncRequest,
+  reply: Reply<SyncResult>,
+): GroupWrite<void> {
+  const { groupId } = group;
+  const { memberId, current, subscription } = classicMember(group, request);
+  const { name, metadata } = subscription.classicMemberMetadata!.supportedProtocols[0]!;
+  const { protocolType, protocolName } = request;
+  if ((protocolType ?? CONSUMER_PROTOCOL_TYPE) !== CONSUMER_PROTOCOL_TYPE || (protocolName ?? name) !== name) {
+    throw inconsistent(`Member ${memberId} has the protocol ${name}.`);
+  }
+  if (group.epochs().assignmentEpoch > current.epoch && current.state !== MemberState.UNREVOKED_PARTITIONS) {
+    throw mustJoinAgain(state, groupId, memberId, subscription);
+  }
+  const assigned = new Map(Array.from(current.assigned, ([topicId, epochs]) => [topicId, [...epochs.keys()]]));
+  const assignment = encodeAssignment(state.image(), assigned, metadata);
+  state.timers.cancel(stepTimer(groupId, memberId));
+  consumerSessions.start(state, groupId, memberId, subscription);
+  return {
+    ...NOTHING,
+    onCompleted: (error) => {
+      if (error === null) reply({ error: 'NONE', protocolType, protocolName, assignment });
+    },
+  };
+}
+
+/** @throws the errors of `classicMember`, REBALANCE_IN_PROGRESS */
+export function heartbeatToConsumerGroup(
+  state: GroupState,
+  group: ConsumerGroup,
+  request: HeartbeatRequest,
+): GroupWrite<void> {
+  const member = classicMember(group, request);
+  const { memberId, current, subscription } = member;
+  consumerSessions.start(state, group.groupId, memberId, subscription);
+  const hasNextStep =
+    // Also without a new assignment: if all members are classic ones, it is their JoinGroup that computes it.
+    current.epoch < group.epochs().epoch ||
+    current.state === MemberState.UNREVOKED_PARTITIONS ||
+    (current.state === MemberState.UNRELEASED_PARTITIONS && !isWaiting(group, member));
+  if (hasNextStep) throw mustJoinAgain(state, group.groupId, memberId, subscription);
+  return NOTHING;
+}
+
+/** Whether other members still have partitions of the member's target. */
+function isWaiting(group: ConsumerGroup, { memberId, current }: ConsumerMember): boolean {
+  const { owners } = group.roster();
+  return [...group.target(memberId)].some(([topicId, partitions]) =>
+    partitions.some(
+      (partition) => !current.assigned.get(topicId)?.has(partition) && owners.get(topicId)?.has(partition),
+    ),
+  );
+}
+
+function mustJoinAgain(
+  state: GroupState,
+  groupId: string,
+  memberId: string,
+  { rebalanceTimeoutMs }: Subscription,
+): KafkaError {
+  const isStarted = state.timers.has(stepTimer(groupId, memberId));
+  if (!isStarted) startStepTimer(state, groupId, memberId, rebalanceTimeoutMs);
+  return new KafkaError('REBALANCE_IN_PROGRESS', `Member ${memberId} has to join group ${groupId} again.`);
+}
+
+/** @throws UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID, ILLEGAL_GENERATION */
+function classicMember(
+  group: ConsumerGroup,
+  { memberId, groupInstanceId, generationId }: MemberIdentity & { readonly generationId: number },
+): ConsumerMember {
+  const member = groupInstanceId === null ? group.member(memberId) : staticMember(group, groupInstanceId, memberId);
+  if (member.subscription.classicMemberMetadata === null) {
+    throw new KafkaError('UNKNOWN_MEMBER_ID', `Member ${memberId} does not use the classic protocol.`);
+  }
+  if (generationId === member.current.epoch) return member;
+  const message = `Member ${memberId} is in epoch ${member.current.epoch}, not ${generationId}.`;
+  throw new KafkaError('ILLEGAL_GENERATION', message);
+}
+
+function inconsistent(message: string): KafkaError {
+  return new KafkaError('INCONSISTENT_GROUP_PROTOCOL', message);
+}

@@ -1,0 +1,95 @@
+/** ConsumerGroupHeartbeat: members join and leave, report their partitions, and learn their assignment. */
+import type { KafkaError } from '../../../../../protocol/errors.ts';
+import { randomUuid } from '../../../../common/platform/random.ts';
+import type { GroupRecord } from '../group-records.ts';
+import type { GroupState, GroupWrite } from '../group-state.ts';
+import {
+  AWAY_EPOCH,
+  areSamePartitions,
+  type CurrentAssignment,
+  isReconciled,
+  JOINING_EPOCH,
+  LEAVING_EPOCH,
+} from '../modern/current-assignment.ts';
+import { checkBudget, checkSize, senderOf } from '../modern/members.ts';
+import type { ModernRecord } from '../modern/modern-records.ts';
+import { ConsumerGroup } from './consumer-group.ts';
+import { leaveGroup } from './leave.ts';
+import { upgraded } from './migration.ts';
+import { progress } from './progress.ts';
+import { checkHeartbeat, type Heartbeat, type HeartbeatAnswer, type HeartbeatClient } from './request.ts';
+import { consumerSessions } from './sessions.ts';
+import { refreshPatterns, updatedSubscription } from './subscriptions.ts';
+
+/**
+ * @throws the errors of `checkHeartbeat` and `senderOf`, GROUP_ID_NOT_FOUND, GROUP_MAX_SIZE_REACHED,
+ * and `patternError` if the request's pattern is new to the group
+ */
+export function consumerHeartbeat(
+  state: GroupState,
+  request: Heartbeat,
+  client: HeartbeatClient,
+  patternError: KafkaError | null,
+): GroupWrite<HeartbeatAnswer> {
+  checkHeartbeat(request, client, state.config.consumerAssignors);
+  const isLeaving = request.memberEpoch === LEAVING_EPOCH || request.memberEpoch === AWAY_EPOCH;
+  if (isLeaving) return leaveGroup(state, request);
+  const memberId = request.memberId === '' ? randomUuid(state.random) : request.memberId;
+  return continueMembership(state, { ...request, memberId }, client, patternError);
+}
+
+function continueMembership(
+  state: GroupState,
+  request: Heartbeat,
+  client: HeartbeatClient,
+  patternError: KafkaError | null,
+): GroupWrite<HeartbeatAnswer> {
+  const { groupId, memberId, memberEpoch, topicPartitions: reported } = request;
+  const { group, records: ofType } = groupFor(state, request);
+  const records: ModernRecord[] = [];
+  const sender = senderOf(group, request, reported, records);
+  checkSize(group, sender, state.config.consumerMaxSize);
+  const { member: before } = sender;
+  const subscription = updatedSubscription(before.subscription, request, client);
+  if (patternError !== null && !group.overview().patterns.has(request.subscribedTopicRegex ?? '')) throw patternError;
+  checkBudget(state.ledger, group, sender, subscription);
+  const { epoch, current } = progress(state, group, { sender, subscription, reported }, records);
+  refreshPatterns(state, group, subscription.subscribedTopicRegex, client);
+  if (ofType.length > 0) consumerSessions.restart(state, group);
+  consumerSessions.start(state, groupId, memberId, subscription);
+
+  const hasSubscription = request.subscribedTopicNames !== null || request.subscribedTopicRegex !== null;
+  const isFull = request.rebalanceTimeoutMs !== -1 && hasSubscription && reported !== null;
+  const isAcknowledged = group.acknowledge(memberId, reported, current);
+  const hasChanged = !areSamePartitions(before.current.assigned, current.assigned);
+  const isAssignmentSent = memberEpoch === JOINING_EPOCH || isFull || hasChanged || !isAcknowledged;
+  const longestMs = state.config.groupNumber(groupId, 'consumer.heartbeat.interval.ms');
+  return {
+    records: [...ofType, ...records],
+    response: {
+      memberId,
+      memberEpoch: current.epoch,
+      heartbeatIntervalMs: state.pace.next(isReconciled(current, epoch) ? 'stable' : 'reconciling', longestMs),
+      assignment: isAssignmentSent ? toAnswer(current) : null,
+    },
+  };
+}
+
+/** The group. The first member creates it, or changes the type of a classic group. */
+function groupFor(
+  state: GroupState,
+  { groupId, memberEpoch }: Heartbeat,
+): { readonly group: ConsumerGroup; readonly records: readonly GroupRecord[] } {
+  const group = state.group(groupId);
+  if (group instanceof ConsumerGroup) return { group, records: [] };
+  const isJoining = memberEpoch === JOINING_EPOCH;
+  if (!isJoining || (group !== undefined && group.type !== 'classic')) throw state.notFound(groupId, 'consumer');
+  if (group?.isEmpty() === false) return upgraded(state, groupId);
+  return { group: new ConsumerGroup(groupId, state.registry), records: group?.tombstones() ?? [] };
+}
+
+function toAnswer({ assigned }: CurrentAssignment): HeartbeatAnswer['assignment'] {
+  return {
+    topicPartitions: Array.from(assigned, ([topicId, epochs]) => ({ topicId, partitions: [...epochs.keys()] })),
+  };
+}

@@ -1,0 +1,74 @@
+/** Removes members from a consumer group, at their request or because their time is over. */
+import { type ErrorName, toKafkaError } from '../../../../../protocol/errors.ts';
+import type { GroupState, GroupWrite } from '../group-state.ts';
+import { AWAY_EPOCH } from '../modern/current-assignment.ts';
+import { awayRecord, knownMember, staticMember } from '../modern/members.ts';
+import type { ModernRecord } from '../modern/modern-records.ts';
+import type { Leaver } from '../requests.ts';
+import type { ConsumerGroup, ConsumerMember } from './consumer-group.ts';
+import { assignmentRecord, epochRecord, memberTombstones, patternRecord } from './consumer-records.ts';
+import { downgradeSoon } from './migration.ts';
+import type { Heartbeat, HeartbeatAnswer } from './request.ts';
+import { metadataHashOf } from './subscriptions.ts';
+
+/** @throws GROUP_ID_NOT_FOUND, UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID */
+export function leaveGroup(state: GroupState, request: Heartbeat): GroupWrite<HeartbeatAnswer> {
+  const { groupId, memberId, memberEpoch } = request;
+  const group = state.consumerGroup(groupId);
+  if (group === undefined) throw state.notFound(groupId, 'consumer');
+  const member = knownMember(group, request);
+  const records = memberEpoch === AWAY_EPOCH ? [awayRecord(group, member)] : removeMembers(state, group, [member]);
+  return { records, response: { memberId, memberEpoch, heartbeatIntervalMs: 0, assignment: null } };
+}
+
+/** LeaveGroup, with which administrators remove members of all types of groups. Returns an error for each, or NONE. */
+export function removeLeavers(
+  state: GroupState,
+  group: ConsumerGroup,
+  leavers: readonly Leaver[],
+): GroupWrite<ErrorName[]> {
+  const found = new Set<ConsumerMember>();
+  const response = leavers.map((leaver): ErrorName => {
+    try {
+      found.add(memberOf(group, leaver));
+      return 'NONE';
+    } catch (failure) {
+      return toKafkaError(failure).error;
+    }
+  });
+  return { records: found.size === 0 ? [] : removeMembers(state, group, [...found]), response };
+}
+
+/** Administrators may name a static member by its instance id only. */
+function memberOf(group: ConsumerGroup, { memberId, groupInstanceId }: Leaver): ConsumerMember {
+  if (groupInstanceId === null) return group.member(memberId);
+  const id = memberId === '' ? group.instance(groupInstanceId)?.memberId : memberId;
+  return staticMember(group, groupInstanceId, id ?? '');
+}
+
+/** The records that remove members and raise the group's epoch, so that others get their partitions. */
+export function removeMembers(
+  state: GroupState,
+  group: ConsumerGroup,
+  members: readonly ConsumerMember[],
+): ModernRecord[] {
+  const { groupId } = group;
+  const left = new Map(group.members.entries());
+  const records: ModernRecord[] = [];
+  for (const { memberId } of members) {
+    left.delete(memberId);
+    records.push(...memberTombstones(groupId, memberId));
+  }
+  const used = new Set(Array.from(left.values(), ({ subscription }) => subscription.subscribedTopicRegex));
+  for (const pattern of group.patterns.keys()) {
+    if (!used.has(pattern)) records.push(patternRecord(groupId, pattern, null));
+  }
+  const { epoch } = group.epochs();
+  const metadataHash = metadataHashOf(state, group.patterns, left.values());
+  records.push(epochRecord(groupId, { epoch: epoch + 1, metadataHash }));
+  const isClassic = [...left.values()].every(({ subscription }) => subscription.classicMemberMetadata !== null);
+  if (left.size > 0 && isClassic) downgradeSoon(state, groupId);
+  // The next member of an empty group gets its partitions at once.
+  if (left.size === 0) records.push(assignmentRecord(groupId, epoch + 1, 0));
+  return records;
+}

@@ -1,0 +1,165 @@
+/**
+ * A group changes its protocol while members run (KIP-848): from classic to consumer with the first member of the new protocol,
+ * and back when the last one leaves.
+ */
+import { KafkaError } from '../../../../../protocol/errors.ts';
+import { DecodeError } from '../../../../../protocol/wire/decode-error.ts';
+import { ClassicGroup } from '../classic/group.ts';
+import { groupRecord } from '../classic/group-record.ts';
+import { ClassicMember, EMPTY_ASSIGNMENT } from '../classic/member.ts';
+import { CONSUMER_PROTOCOL_TYPE } from '../classic/protocols.ts';
+import { prepareRebalance, restartSession } from '../classic/rebalance.ts';
+import type { GroupRecord } from '../group-records.ts';
+import type { GroupState, GroupWrite } from '../group-state.ts';
+import { MemberState } from '../modern/current-assignment.ts';
+import type { ModernRecord } from '../modern/modern-records.ts';
+import { decodeAssignment, decodeSubscription, encodeAssignment, toTopicIds } from './classic-protocol.ts';
+import { ConsumerGroup } from './consumer-group.ts';
+import {
+  assignmentRecord,
+  currentRecord,
+  epochRecord,
+  type Subscription,
+  subscriptionRecord,
+  targetRecord,
+} from './consumer-records.ts';
+import { metadataHashOf } from './subscriptions.ts';
+
+const NOTHING: GroupWrite<void> = { records: [], response: undefined };
+/** When a change is tried again that could not be written. */
+const RETRY_MS = 500;
+
+/**
+ * The consumer group with the members of a classic one, and the records that make it so. Members that wait in a rebalance are told
+ * to join again. The caller must start the sessions.
+ * @throws GROUP_ID_NOT_FOUND if the group cannot be upgraded
+ */
+export function upgraded(
+  state: GroupState,
+  groupId: string,
+): { readonly group: ConsumerGroup; readonly records: readonly GroupRecord[] } {
+  const classic = state.classic.get(groupId)!;
+  const { consumerMigrationPolicy: policy, consumerMaxSize } = state.config;
+  if (policy !== 'bidirectional' && policy !== 'upgrade') throw refused(groupId, 'online upgrade is disabled');
+  if (!classic.usesConsumerProtocol) throw refused(groupId, 'the group does not use the consumer embedded protocol');
+  if (classic.size > consumerMaxSize) throw refused(groupId, 'the group size exceeds the consumer group maximum size');
+  const records = recordsOfMembers(state, classic);
+  const group = new ConsumerGroup(groupId, state.registry);
+  for (const record of records) group.replay(record);
+  const metadataHash = metadataHashOf(state, group.patterns, group.members.values());
+  const epoch = epochRecord(groupId, { epoch: classic.generationId, metadataHash });
+  group.replay(epoch);
+
+  for (const member of classic.members()) {
+    member.answerJoin({ error: 'REBALANCE_IN_PROGRESS', memberId: member.memberId });
+    member.answerSync({ error: 'REBALANCE_IN_PROGRESS' });
+  }
+  state.logger.info({ groupId, members: classic.size }, 'a classic group becomes a consumer group');
+  return { group, records: [...state.group(groupId)!.tombstones(), ...records, epoch] };
+}
+
+/** All members have their last assignment, which is also their target. */
+function recordsOfMembers(state: GroupState, classic: ClassicGroup): ModernRecord[] {
+  const { groupId, generationId: epoch, protocolName } = classic;
+  const members = classic.members().map((member): ModernRecord[] => {
+    const { memberId, protocols, sessionTimeoutMs } = member;
+    try {
+      const { topics, rackId } = decodeSubscription(member.metadata(protocolName ?? protocols[0]!.name));
+      const hasAssignment = member.assignment.length > 0;
+      const { assignedPartitions, userData } = hasAssignment ? decodeAssignment(member.assignment) : NO_PARTITIONS;
+      if (userData !== null && userData.length > 0) throw refused(groupId, 'it has a custom assignor');
+      const owned = toTopicIds(state.image(), assignedPartitions);
+      const subscription: Subscription = {
+        instanceId: member.groupInstanceId,
+        rackId: rackId || null,
+        clientId: member.clientId,
+        clientHost: member.clientHost,
+        subscribedTopicNames: [...new Set(topics)].sort(),
+        subscribedTopicRegex: '',
+        rebalanceTimeoutMs: member.rebalanceTimeoutMs,
+        serverAssignor: null,
+        classicMemberMetadata: {
+          sessionTimeoutMs,
+          supportedProtocols: protocols.map(({ name, metadata }) => ({ name, metadata })),
+        },
+      };
+      const target = new Map(owned.map(({ topicId, partitions }) => [topicId, partitions]));
+      const assigned = new Map(
+        owned.map(({ topicId, partitions }) => [topicId, new Map(partitions.map((partition) => [partition, epoch]))]),
+      );
+      const current = { epoch, previousEpoch: epoch, state: MemberState.STABLE, assigned, revoking: new Map() };
+      return [
+        subscriptionRecord(groupId, memberId, subscription),
+        targetRecord(groupId, memberId, target),
+        currentRecord(groupId, memberId, current),
+      ];
+    } catch (failure) {
+      if (failure instanceof DecodeError) throw refused(groupId, 'the embedded consumer protocol is malformed');
+      throw failure;
+    }
+  });
+  return [...members.flat(), assignmentRecord(groupId, epoch, 0)];
+}
+
+const NO_PARTITIONS = { assignedPartitions: [], userData: null };
+
+function refused(groupId: string, reason: string): KafkaError {
+  const message = `Cannot upgrade classic group ${groupId} to consumer group because ${reason}.`;
+  return new KafkaError('GROUP_ID_NOT_FOUND', message);
+}
+
+/** Makes the group classic after the current operation, if only classic members are left. */
+export function downgradeSoon(state: GroupState, groupId: string): void {
+  state.timers.schedule(`downgrade-${groupId}`, 0, () => downgrade(state, groupId), RETRY_MS);
+}
+
+function downgrade(state: GroupState, groupId: string): GroupWrite<void> {
+  const group = state.consumerGroup(groupId);
+  const { consumerMigrationPolicy: policy, maxSize } = state.config;
+  if (group === undefined || group.isEmpty() || (policy !== 'bidirectional' && policy !== 'downgrade')) return NOTHING;
+  const members: ClassicMember[] = [];
+  for (const { memberId, subscription } of group.members.values()) {
+    const { classicMemberMetadata, instanceId, clientId, clientHost, rebalanceTimeoutMs } = subscription;
+    if (classicMemberMetadata === null) return NOTHING;
+    const { sessionTimeoutMs, supportedProtocols: protocols } = classicMemberMetadata;
+    const identity = { memberId, groupInstanceId: instanceId, clientId, clientHost };
+    const protocolType = CONSUMER_PROTOCOL_TYPE;
+    members.push(new ClassicMember({ ...identity, protocolType, protocols, sessionTimeoutMs, rebalanceTimeoutMs }));
+  }
+  if (members.length > maxSize) return NOTHING;
+  const classic = new ClassicGroup({
+    groupId,
+    state: 'STABLE',
+    generationId: group.epochs().epoch,
+    protocolType: CONSUMER_PROTOCOL_TYPE,
+    protocolName: null,
+    leaderId: members[0]!.memberId,
+    stateTimestampMs: state.clock.now(),
+    members,
+  });
+  const protocolName = classic.electProtocol() ?? '';
+  classic.protocolName = protocolName;
+  const assignments = members.map((member): [string, Buffer] => {
+    const metadata = member.metadata(protocolName);
+    const target = group.target(member.memberId);
+    return [
+      member.memberId,
+      metadata.length === 0 ? EMPTY_ASSIGNMENT : encodeAssignment(state.image(), target, metadata),
+    ];
+  });
+  const epochs = Array.from(group.members.values(), ({ memberId, current }) => [memberId, current.epoch] as const);
+  state.classic.formerEpochs.set(groupId, new Map(epochs));
+  state.logger.info({ groupId, members: members.length }, 'a consumer group becomes a classic group');
+  return {
+    records: [...group.tombstones(), groupRecord(classic, new Map(assignments))],
+    response: undefined,
+    onCompleted: (error) => {
+      if (error !== null) state.classic.formerEpochs.delete(groupId);
+      const live = error === null ? state.classic.get(groupId) : undefined;
+      if (live === undefined) return;
+      for (const member of live.members()) restartSession(state.classic, live, member);
+      // This creates no records, because no member has joined again yet.
+      if (live.canRebalance) prepareRebalance(state.classic, live, 'the group has changed from consumer to classic');
+    },
+  };
+}

@@ -1,0 +1,77 @@
+/** The assignors of consumer groups, and their input. */
+import { textKey } from '../../../../common/collections/safe-keys.ts';
+import type { Assignor, GroupSpec, MemberSpec } from '../assignors/assignor.ts';
+import { rangeAssignor } from '../assignors/range.ts';
+import { uniformAssignor } from '../assignors/uniform.ts';
+import type { GroupState } from '../group-state.ts';
+import type { Assigning, NextGroup } from '../modern/targets.ts';
+import type { ConsumerGroup, ConsumerMember } from './consumer-group.ts';
+import { topicIdsOf } from './subscriptions.ts';
+
+const ASSIGNORS: ReadonlyMap<string, Assignor> = new Map(
+  [uniformAssignor, rangeAssignor].map((assignor) => [assignor.name, assignor]),
+);
+
+/** The assignor that most members prefer, or the default one. */
+export function preferredAssignor(state: GroupState, members: Iterable<ConsumerMember>): string {
+  const votes = new Map<string, number>();
+  let [preferred, most] = [state.config.consumerAssignors[0]!, 0];
+  for (const { subscription } of members) {
+    const { serverAssignor: name } = subscription;
+    // Another broker may have written the name of an assignor that is missing here.
+    if (name === null || !ASSIGNORS.has(name)) continue;
+    const count = (votes.get(name) ?? 0) + 1;
+    votes.set(name, count);
+    if (count > most) [preferred, most] = [name, count];
+  }
+  return preferred;
+}
+
+/** Computes the targets with the assignor that the members prefer. */
+export function consumerAssigning(
+  state: GroupState,
+  next: NextGroup<ConsumerMember, ConsumerGroup>,
+): Assigning<ConsumerMember, GroupSpec> {
+  const { groupId } = next.group;
+  return {
+    intervalMs: () => state.config.groupNumber(groupId, 'consumer.assignment.interval.ms'),
+    find: () => state.consumerGroup(groupId),
+    plan(members) {
+      const spec = specOf(state, next, members);
+      return { assignor: ASSIGNORS.get(preferredAssignor(state, members.values()))!, spec, size: sizeOf(spec) };
+    },
+  };
+}
+
+function specOf(
+  state: GroupState,
+  { group, member, replacedId }: NextGroup<ConsumerMember, ConsumerGroup>,
+  members: ReadonlyMap<string, ConsumerMember>,
+): GroupSpec {
+  const image = state.image();
+  /** Members with the same subscription share a set. */
+  const topicIdsBySubscription = new Map<string, ReadonlySet<string>>();
+  const keys = new Map<readonly string[], string>();
+  const partitionCounts = new Map<string, number>();
+  const specs = new Map<string, MemberSpec>();
+  for (const [memberId, { subscription }] of members) {
+    const { subscribedTopicNames: names, subscribedTopicRegex: pattern } = subscription;
+    const namesKey = keys.get(names) ?? textKey(JSON.stringify(names));
+    keys.set(names, namesKey);
+    const key = pattern ? textKey(namesKey + pattern) : namesKey;
+    const topicIds = topicIdsBySubscription.get(key) ?? topicIdsOf(image, group.patterns, subscription);
+    topicIdsBySubscription.set(key, topicIds);
+    const assignment = group.target(memberId === member.memberId && replacedId !== null ? replacedId : memberId);
+    specs.set(memberId, { instanceId: subscription.instanceId, topicIds, assignment });
+  }
+  for (const topicIds of topicIdsBySubscription.values()) {
+    for (const id of topicIds) partitionCounts.set(id, image.topicsById.get(id)!.partitions.size);
+  }
+  return { members: specs, isHomogeneous: topicIdsBySubscription.size <= 1, partitionCounts };
+}
+
+function sizeOf({ members, partitionCounts }: GroupSpec): number {
+  let size = members.size;
+  for (const count of partitionCounts.values()) size += count;
+  return size;
+}

@@ -1,0 +1,428 @@
+/**
+ * The consumer groups of one broker. Finds the shard of each group among the partitions of __consumer_offsets that this
+ * broker leads. Methods reject with a `KafkaError` if the whole request fails. A `payer` is the client that is charged for the
+ * state that a request adds (`StateBudget`).
+ */
+
+import { type ErrorName, KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
+import type { Scheduler } from '../../../common/async/scheduler.ts';
+import { partitionForKey } from '../../../common/collections/java-hash.ts';
+import type { Clock } from '../../../common/platform/clock.ts';
+import type { Logger } from '../../../common/platform/logging/logger.ts';
+import type { Random } from '../../../common/platform/random.ts';
+import { GROUP_METADATA_TOPIC } from '../../config/system-topics.ts';
+import { METADATA_VERSION } from '../../metadata/features.ts';
+import type { Change, MetadataImage, TopicImage } from '../../metadata/image/image.ts';
+import { NEW_CLUSTER_VERSION } from '../../metadata/releases.ts';
+import type { Coordinator } from '../coordinators.ts';
+import { CoordinatorRuntime } from '../runtime/coordinator-runtime.ts';
+import { asCoordinatorError, rethrowForHeartbeat, toCoordinatorError } from '../runtime/errors.ts';
+import type { PartitionWriter, TransactionEnd } from '../runtime/partition-writer.ts';
+import type { StateBudget } from '../runtime/state-budget.ts';
+import { LATEST } from '../runtime/timeline.ts';
+import type { Persister } from '../share/persister.ts';
+import { heartbeat } from './classic/heartbeat.ts';
+import { joinGroup } from './classic/join.ts';
+import { leaveGroup } from './classic/leave.ts';
+import { syncGroup } from './classic/sync.ts';
+import type { GroupCoordinatorConfig } from './config.ts';
+import { heartbeatToConsumerGroup, joinConsumerGroup, syncConsumerGroup } from './consumer/classic-members.ts';
+import { ConsumerGroup } from './consumer/consumer-group.ts';
+import { type DescribedConsumerGroup, describeConsumerGroup } from './consumer/describe.ts';
+import { consumerHeartbeat } from './consumer/heartbeat.ts';
+import { removeLeavers } from './consumer/leave.ts';
+import type { Heartbeat, HeartbeatAnswer, HeartbeatClient } from './consumer/request.ts';
+import { validatePattern } from './consumer/topic-patterns.ts';
+import { deleteGroup } from './delete-groups.ts';
+import { describeGroup, type GroupFilter, listGroups } from './describe-groups.ts';
+import { GroupCounts } from './group-counts.ts';
+import { type GroupRecord, groupRecordSerde } from './group-records.ts';
+import { GroupShard } from './group-shard.ts';
+import type { GroupState, GroupWrite } from './group-state.ts';
+import { HeartbeatPace } from './modern/heartbeat-pace.ts';
+import { commitOffsets, commitTransactionalOffsets } from './offsets/commit-offsets.ts';
+import { deleteOffsets, deleteOffsetsOfTopics } from './offsets/delete-offsets.ts';
+import { fetchOffsets } from './offsets/fetch-offsets.ts';
+import type {
+  CommitRequest,
+  DescribedGroup,
+  FetchedOffset,
+  GroupReader,
+  HeartbeatRequest,
+  JoinRequest,
+  JoinResult,
+  Leaver,
+  ListedGroup,
+  SyncRequest,
+  SyncResult,
+  TopicPartitionOfGroup,
+  TransactionalCommitRequest,
+} from './requests.ts';
+import { ShareGroups } from './share/share-groups.ts';
+import { forgetDeletedTopics } from './share/state-changes.ts';
+import { type DescribedStreamsGroup, describeStreamsGroup } from './streams/describe.ts';
+import { streamsHeartbeat } from './streams/heartbeat.ts';
+import type { StreamsClient, StreamsHeartbeat, StreamsOutcome } from './streams/request.ts';
+
+export interface GroupCoordinatorOptions {
+  readonly writer: PartitionWriter;
+  readonly clock: Clock;
+  readonly scheduler: Scheduler;
+  readonly image: () => MetadataImage;
+  readonly logger: Logger;
+  readonly random: Random;
+  readonly config: GroupCoordinatorConfig;
+  readonly budget: StateBudget;
+  /** Stores the state of share groups. */
+  readonly persister: Persister;
+  /** The number of partitions of __consumer_offsets. */
+  readonly numPartitions: () => number;
+  /** Calls back after the current work was queued. Default: after the event loop has read from all sockets. */
+  readonly afterQueuedWork?: (callback: () => void) => void;
+}
+
+const NO_MEMBER: GroupReader = { memberId: null, memberEpoch: -1 };
+
+const UNAVAILABLE: ReadonlySet<ErrorName> = new Set([
+  'COORDINATOR_NOT_AVAILABLE',
+  'COORDINATOR_LOAD_IN_PROGRESS',
+  'NOT_COORDINATOR',
+]);
+
+export class GroupCoordinator implements Coordinator {
+  readonly counts = new GroupCounts();
+  readonly share: ShareGroups;
+  readonly #runtime: CoordinatorRuntime<GroupShard, GroupRecord>;
+  readonly #config: GroupCoordinatorConfig;
+  readonly #numPartitions: () => number;
+  readonly #logger: Logger;
+  readonly #scheduler: Scheduler;
+  #isStopping = false;
+
+  constructor(options: GroupCoordinatorOptions) {
+    const { writer, clock, scheduler, image, logger, random, config } = options;
+    this.#config = config;
+    this.#numPartitions = options.numPartitions;
+    this.#logger = logger;
+    this.#scheduler = scheduler;
+    const pace = new HeartbeatPace(clock);
+    this.#runtime = new CoordinatorRuntime({
+      topic: GROUP_METADATA_TOPIC,
+      writer,
+      serde: groupRecordSerde(() => image().features.get(METADATA_VERSION) ?? NEW_CLUSTER_VERSION),
+      clock,
+      scheduler,
+      image,
+      logger,
+      budget: options.budget,
+      buildShard: (ports) => new GroupShard(ports, { config, random, pace, counts: this.counts }),
+      appendLingerMs: config.appendLingerMs,
+      writeTimeoutMs: config.offsetsCommitTimeoutMs,
+      compression: config.compression,
+      loadBufferBytes: config.offsetsLoadBufferSize,
+      afterQueuedWork: options.afterQueuedWork ?? ((callback) => clock.nextTurn(callback)),
+    });
+    this.share = new ShareGroups({
+      image,
+      logger,
+      persister: options.persister,
+      write: async (groupId, name, operation, payer) => this.#write(requireId(groupId), name, operation, payer),
+      read: async (groupId, operation) =>
+        this.#runtime.read(this.partitionFor(requireId(groupId)), ({ state }, committed) =>
+          operation(state, committed),
+        ),
+    });
+  }
+
+  /** The partition of __consumer_offsets that holds a group. */
+  partitionFor(groupId: string): number {
+    return partitionForKey(groupId, this.#numPartitions());
+  }
+
+  elect(partition: number, leaderEpoch: number): Promise<void> {
+    return this.#runtime.elect(partition, leaderEpoch);
+  }
+
+  resign(partition: number, leaderEpoch: number | null): void {
+    this.#runtime.resign(partition, leaderEpoch);
+  }
+
+  /**
+   * Tells the groups, and removes the offsets of deleted topics. Offsets that cannot be removed now expire later. Groups that are
+   * being loaded compare all their topics afterwards.
+   */
+  async topicsChanged(changes: readonly Change<TopicImage>[]): Promise<void> {
+    const hasDeletions = changes.some(({ after }) => after === null);
+    const outcomes = await Promise.allSettled(
+      this.#runtime.writeAll('topics-changed', ({ state }) => {
+        state.topicsChanged(changes);
+        const decision = deleteOffsetsOfTopics(state, changes);
+        return hasDeletions ? { ...decision, records: [...decision.records, ...forgetDeletedTopics(state)] } : decision;
+      }),
+    );
+    if (!hasDeletions) return;
+    for (const outcome of outcomes) {
+      if (outcome.status === 'fulfilled' || toCoordinatorError(outcome.reason) === 'NOT_COORDINATOR') continue;
+      this.#logger.error({ err: outcome.reason }, 'the offsets of deleted topics could not be deleted');
+    }
+  }
+
+  /** Resolves when the member is in a generation or was refused. Never rejects. */
+  async join(request: JoinRequest, payer?: string): Promise<JoinResult> {
+    const { groupId, memberId, sessionTimeoutMs } = request;
+    const { minSessionTimeoutMs, maxSessionTimeoutMs } = this.#config;
+    if (groupId === '') return { error: 'INVALID_GROUP_ID', memberId };
+    if (sessionTimeoutMs < minSessionTimeoutMs || sessionTimeoutMs > maxSessionTimeoutMs) {
+      return { error: 'INVALID_SESSION_TIMEOUT', memberId };
+    }
+    return this.#parked<JoinResult>(
+      groupId,
+      (state, reply) => {
+        const group = state.group(groupId);
+        if (group === undefined || group.type === 'classic') return joinGroup(state.classic, { ...request, reply });
+        if (group instanceof ConsumerGroup && !group.isEmpty()) {
+          return joinConsumerGroup(state, group, { ...request, reply });
+        }
+        if (!group.isEmpty() || group.type === 'share') {
+          reply({ error: 'INCONSISTENT_GROUP_PROTOCOL', memberId });
+          return { records: [], response: undefined };
+        }
+        const decision = joinGroup(state.classic, { ...request, reply });
+        return decision.records.length === 0
+          ? decision
+          : { ...decision, records: [...group.tombstones(), ...decision.records] };
+      },
+      (error) => ({ error, memberId }),
+      payer,
+    );
+  }
+
+  /** Resolves when the leader has sent the assignments, or with an error. Never rejects. */
+  async sync(request: SyncRequest, payer?: string): Promise<SyncResult> {
+    const { groupId } = request;
+    if (groupId === '') return { error: 'INVALID_GROUP_ID' };
+    return this.#parked<SyncResult>(
+      groupId,
+      (state, reply) => {
+        const group = state.consumerGroup(groupId);
+        return group === undefined
+          ? syncGroup(state.classic, request, reply)
+          : syncConsumerGroup(state, group, request, reply);
+      },
+      (error) => ({ error }),
+      payer,
+    );
+  }
+
+  async heartbeat(request: HeartbeatRequest): Promise<void> {
+    requireId(request.groupId);
+    try {
+      await this.#write(request.groupId, 'heartbeat', (state) => {
+        const group = state.consumerGroup(request.groupId);
+        return group === undefined
+          ? heartbeat(state.classic, request)
+          : heartbeatToConsumerGroup(state, group, request);
+      });
+    } catch (failure) {
+      // Sessions start again when the partition is loaded, so the heartbeat can succeed.
+      if (toKafkaError(failure).error !== 'COORDINATOR_LOAD_IN_PROGRESS') throw failure;
+    }
+  }
+
+  /** Resolves with an error for each leaver, or NONE. */
+  async leave(groupId: string, leavers: readonly Leaver[]): Promise<ErrorName[]> {
+    requireId(groupId);
+    return this.#write(groupId, 'leave-group', (state) => {
+      const group = state.consumerGroup(groupId);
+      return group === undefined ? leaveGroup(state.classic, groupId, leavers) : removeLeavers(state, group, leavers);
+    });
+  }
+
+  /** Answers a member of a consumer group (KIP-848). */
+  async consumerHeartbeat(request: Heartbeat, client: HeartbeatClient, payer?: string): Promise<HeartbeatAnswer> {
+    const { subscribedTopicRegex: pattern } = request;
+    // A decision cannot wait, so the pattern is validated first.
+    const patternError = pattern ? await validatePattern(client.match, pattern) : null;
+    return this.#write(
+      request.groupId,
+      'consumer-heartbeat',
+      (state) => consumerHeartbeat(state, request, client, patternError),
+      payer,
+    ).catch(rethrowForHeartbeat);
+  }
+
+  /** Answers a member of a streams group (KIP-1071). */
+  streamsHeartbeat(request: StreamsHeartbeat, client: StreamsClient, payer?: string): Promise<StreamsOutcome> {
+    return this.#write(
+      request.groupId,
+      'streams-heartbeat',
+      (state) => streamsHeartbeat(state, request, client),
+      payer,
+    ).catch(rethrowForHeartbeat);
+  }
+
+  /** Resolves with an error for each offset, or NONE. */
+  commitOffsets(request: CommitRequest, payer?: string): Promise<ErrorName[]> {
+    return this.#write(request.groupId, 'commit-offsets', (state) => commitOffsets(state, request), payer);
+  }
+
+  /** Offsets that count when the producer's transaction is committed. Resolves with an error for each, or NONE. */
+  async commitTransactionalOffsets(request: TransactionalCommitRequest, payer?: string): Promise<ErrorName[]> {
+    const { groupId } = request;
+    requireId(groupId);
+    try {
+      return await this.#runtime.writeInTransaction(
+        'commit-offsets',
+        this.partitionFor(groupId),
+        request,
+        ({ state }) => commitTransactionalOffsets(state, request),
+        payer,
+      );
+    } catch (failure) {
+      throw asCoordinatorError(failure);
+    }
+  }
+
+  /**
+   * Writes the end of a transaction to a partition of __consumer_offsets, and applies or discards the offsets that were
+   * committed in it. Rejects with NOT_LEADER_OR_FOLLOWER if the partition is not loaded here.
+   */
+  async endTransaction({ partition, ...end }: TransactionEnd & { readonly partition: number }): Promise<void> {
+    try {
+      await this.#runtime.endTransaction(partition, end);
+    } catch (failure) {
+      const { error, message } = toKafkaError(failure);
+      // The transaction coordinator sends markers to partitions and knows only their errors.
+      if (!UNAVAILABLE.has(error)) throw failure;
+      throw new KafkaError('NOT_LEADER_OR_FOLLOWER', message, { cause: failure });
+    }
+  }
+
+  /**
+   * The offsets of `partitions`, or all offsets of the group for null.
+   * @param requireStable wait for pending commits, and refuse offsets that an open transaction may change
+   * @param reader the member of a consumer group that asks
+   */
+  async fetchOffsets(
+    groupId: string,
+    partitions: readonly TopicPartitionOfGroup[] | null,
+    requireStable = false,
+    reader: GroupReader = NO_MEMBER,
+  ): Promise<FetchedOffset[]> {
+    if (requireStable) {
+      return this.#write(groupId, 'fetch-offsets', (state) => ({
+        records: [],
+        response: fetchOffsets(state, groupId, partitions, reader, LATEST),
+      }));
+    }
+    return this.#runtime.read(this.partitionFor(groupId), ({ state }, committed) =>
+      fetchOffsets(state, groupId, partitions, reader, committed),
+    );
+  }
+
+  /** The number of members with a waiting JoinGroup or SyncGroup. */
+  async countWaiting(): Promise<number> {
+    const outcomes = await Promise.allSettled(this.#runtime.readAll(({ state }) => state.classic.countWaiting()));
+    return outcomes.reduce((sum, outcome) => sum + (outcome.status === 'fulfilled' ? outcome.value : 0), 0);
+  }
+
+  /** The groups that this broker coordinates. */
+  async list(filter: GroupFilter = { states: [], types: [] }): Promise<ListedGroup[]> {
+    const outcomes = await Promise.allSettled(
+      this.#runtime.readAll(({ state }, committed) => listGroups(state, filter, committed)),
+    );
+    return outcomes.flatMap((outcome) => {
+      if (outcome.status === 'fulfilled') return outcome.value;
+      // If a partition moves away meanwhile, its new broker lists the groups.
+      if (toCoordinatorError(outcome.reason) === 'NOT_COORDINATOR') return [];
+      throw outcome.reason;
+    });
+  }
+
+  async describe(groupId: string): Promise<DescribedGroup> {
+    return this.#runtime.read(this.partitionFor(groupId), ({ state }, committed) =>
+      describeGroup(state, groupId, committed),
+    );
+  }
+
+  async describeConsumerGroup(groupId: string): Promise<DescribedConsumerGroup> {
+    return this.#runtime.read(this.partitionFor(groupId), ({ state }, committed) =>
+      describeConsumerGroup(state, groupId, committed),
+    );
+  }
+
+  async describeStreamsGroup(groupId: string): Promise<DescribedStreamsGroup> {
+    requireId(groupId);
+    return this.#runtime.read(this.partitionFor(groupId), ({ state }, committed) =>
+      describeStreamsGroup(state, groupId, committed),
+    );
+  }
+
+  /** Deletes a group that has no members, with its offsets. */
+  async delete(groupId: string): Promise<void> {
+    const hasShareState = await this.#write(groupId, 'delete-group', (state) =>
+      state.shareGroup(groupId) === undefined
+        ? { ...deleteGroup(state, groupId), response: false }
+        : { records: [], response: true },
+    );
+    if (hasShareState) await this.share.delete(groupId);
+  }
+
+  /** Resolves with an error for each partition, or NONE. */
+  async deleteOffsets(
+    groupId: string,
+    partitions: readonly { readonly topic: string; readonly partition: number }[],
+  ): Promise<ErrorName[]> {
+    requireId(groupId);
+    return this.#write(groupId, 'delete-offsets', (state) => deleteOffsets(state, groupId, partitions));
+  }
+
+  sendWaitersAway(): void {
+    this.#isStopping = true;
+    this.#runtime.stopWaiting();
+  }
+
+  shutdown(): void {
+    this.#runtime.close();
+  }
+
+  /** Resolves when the operation's records are committed. Rejects with an error that clients of a coordinator know. */
+  async #write<T>(
+    groupId: string,
+    name: string,
+    operation: (state: GroupState) => GroupWrite<T>,
+    payer?: string,
+  ): Promise<T> {
+    try {
+      return await this.#runtime.write(name, this.partitionFor(groupId), ({ state }) => operation(state), payer);
+    } catch (failure) {
+      throw asCoordinatorError(failure);
+    }
+  }
+
+  /** Runs an operation that the group answers later, or that fails if its records are lost. */
+  #parked<T>(
+    groupId: string,
+    operation: (state: GroupState, reply: (result: T) => void) => GroupWrite<void>,
+    failed: (error: ErrorName) => T,
+    payer: string | undefined,
+  ): Promise<T> {
+    if (this.#isStopping) return Promise.resolve(failed('COORDINATOR_NOT_AVAILABLE'));
+    return new Promise((resolve) => {
+      const reply = (result: T): void => this.#scheduler.wait('members', () => resolve(result));
+      this.#runtime
+        .write('join-or-sync', this.partitionFor(groupId), ({ state }) => operation(state, reply), payer)
+        .catch((failure: unknown) => {
+          const error = toCoordinatorError(failure);
+          if (error === 'UNKNOWN_SERVER_ERROR') this.#logger.error({ err: failure, groupId }, 'JoinGroup failed');
+          reply(failed(error));
+        });
+    });
+  }
+}
+
+/** Old consumers use the empty id. It can have offsets and be deleted, but it has no members. */
+function requireId(groupId: string): string {
+  if (groupId === '') throw new KafkaError('INVALID_GROUP_ID', 'the group id is empty');
+  return groupId;
+}

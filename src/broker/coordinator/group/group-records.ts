@@ -1,0 +1,160 @@
+/**
+ * Encodes and decodes records of __consumer_offsets. A key is the record type (int16) and a body; a value is the
+ * version (int16) and a body. A null value is a tombstone.
+ */
+
+import { groupMetadataKey, groupMetadataValue } from '../../../../protocol/schema/records/group-metadata.ts';
+import {
+  legacyOffsetCommitKey,
+  legacyOffsetCommitValue,
+} from '../../../../protocol/schema/records/legacy-offset-commit.ts';
+import { offsetCommitKey, offsetCommitValue } from '../../../../protocol/schema/records/offset-commit.ts';
+import type { Decoded, Message } from '../../../../protocol/schema/table.ts';
+import { DecodeError } from '../../../../protocol/wire/decode-error.ts';
+import { Reader } from '../../../../protocol/wire/reader.ts';
+import { ZERO_UUID } from '../../../../protocol/wire/uuid-text.ts';
+import { heapBytes } from '../../../common/collections/heap-bytes.ts';
+import { keptCopy } from '../../../common/collections/kept-copy.ts';
+import { MetadataVersion } from '../../metadata/features.ts';
+import { bodyOf, withPrefix } from '../runtime/record-bytes.ts';
+import type { RecordSerde } from '../runtime/shard.ts';
+import { decodeModern, encodeModern, type ModernRecord } from './modern/modern-records.ts';
+
+export type OffsetCommitValue = Decoded<typeof offsetCommitValue>;
+export type GroupMetadataValue = Decoded<typeof groupMetadataValue>;
+
+export interface OffsetCommitRecord {
+  readonly kind: 'offsetCommit';
+  readonly key: Decoded<typeof offsetCommitKey>;
+  readonly value: OffsetCommitValue | null;
+}
+
+export interface GroupMetadataRecord {
+  readonly kind: 'groupMetadata';
+  readonly key: Decoded<typeof groupMetadataKey>;
+  readonly value: GroupMetadataValue | null;
+}
+
+export type GroupRecord = OffsetCommitRecord | GroupMetadataRecord | ModernRecord;
+
+const LEGACY_OFFSET_COMMIT = 0;
+const OFFSET_COMMIT = 1;
+const GROUP_METADATA = 2;
+
+const KEY_VERSION = 0;
+/** The versions that Kafka writes. */
+const GROUP_METADATA_VERSION = 3;
+const OFFSET_COMMIT_VERSION = 4;
+/** Kafka 3.3 and 3.4 load no group of a partition that has a later version. It lacks the topic ID. */
+const INFLEXIBLE_OFFSET_COMMIT_VERSION = 3;
+/** The only version with an expiry time, which OffsetCommit up to version 4 may request. */
+const EXPIRING_OFFSET_COMMIT_VERSION = 1;
+const NO_EXPIRY = -1;
+
+/** @param metadataVersion the finalized level, which decides the version of offsets */
+export const groupRecordSerde = (metadataVersion: () => number): RecordSerde<GroupRecord> => ({
+  encode(record) {
+    switch (record.kind) {
+      case 'offsetCommit': {
+        const expires = record.value !== null && record.value.expireTimestamp !== NO_EXPIRY;
+        const current =
+          metadataVersion() >= MetadataVersion.FLEXIBLE_RECORDS
+            ? OFFSET_COMMIT_VERSION
+            : INFLEXIBLE_OFFSET_COMMIT_VERSION;
+        const version = expires ? EXPIRING_OFFSET_COMMIT_VERSION : current;
+        return {
+          key: withPrefix(OFFSET_COMMIT, offsetCommitKey, KEY_VERSION, record.key),
+          value: record.value === null ? null : withPrefix(version, offsetCommitValue, version, record.value),
+        };
+      }
+      case 'groupMetadata':
+        return {
+          key: withPrefix(GROUP_METADATA, groupMetadataKey, KEY_VERSION, record.key),
+          value:
+            record.value === null
+              ? null
+              : withPrefix(GROUP_METADATA_VERSION, groupMetadataValue, GROUP_METADATA_VERSION, record.value),
+        };
+      default:
+        return encodeModern(record);
+    }
+  },
+
+  heapBytes(record) {
+    return heapBytes(record) + derivedBytes(record);
+  },
+
+  decode(key, value) {
+    if (key === null) throw new DecodeError('a record of __consumer_offsets has no key');
+    const type = new Reader(key).int16();
+    switch (type) {
+      case LEGACY_OFFSET_COMMIT: {
+        const legacy = value === null ? null : versioned(legacyOffsetCommitValue, value);
+        return {
+          kind: 'offsetCommit',
+          key: bodyOf(legacyOffsetCommitKey, KEY_VERSION, key),
+          value: legacy === null ? null : newOffsetCommitValue(legacy),
+        };
+      }
+      case OFFSET_COMMIT:
+        return {
+          kind: 'offsetCommit',
+          key: bodyOf(offsetCommitKey, KEY_VERSION, key),
+          value: value === null ? null : versioned(offsetCommitValue, value),
+        };
+      case GROUP_METADATA:
+        return {
+          kind: 'groupMetadata',
+          key: bodyOf(groupMetadataKey, KEY_VERSION, key),
+          // Copied: the group keeps these bytes, which would otherwise keep the whole read buffer in memory.
+          value: value === null ? null : versioned(groupMetadataValue, keptCopy(value)),
+        };
+      default:
+        return decodeModern(type, key, value);
+    }
+  },
+});
+
+/** The empty maps and sets of a group. */
+export const GROUP_BYTES = 3000;
+/** The state of a share partition, on its share coordinator and on its leader. */
+export const SHARE_PARTITION_BYTES = 2000;
+
+/** The memory of what exists because of a record, but is not in it. */
+function derivedBytes({ kind, value }: GroupRecord): number {
+  switch (kind) {
+    case 'groupMetadata':
+    case 'ConsumerGroupMetadata':
+    case 'ShareGroupMetadata':
+    case 'StreamsGroupMetadata':
+      return GROUP_BYTES;
+    case 'StreamsGroupTopology':
+      // The topology as it was compared with the topics.
+      return heapBytes(value);
+    case 'ShareGroupStatePartitionMetadata': {
+      const topics = value === null ? [] : [...value.initializingTopics, ...value.initializedTopics];
+      return topics.reduce((sum, { partitions }) => sum + partitions.length * SHARE_PARTITION_BYTES, 0);
+    }
+    default:
+      return 0;
+  }
+}
+
+/** An offset's value with all fields. Missing ones get neutral defaults. */
+export function newOffsetCommitValue(
+  value: Pick<OffsetCommitValue, 'offset' | 'metadata' | 'commitTimestamp'> & Partial<OffsetCommitValue>,
+): OffsetCommitValue {
+  return { leaderEpoch: -1, expireTimestamp: NO_EXPIRY, topicId: ZERO_UUID, ...value };
+}
+
+export function offsetTombstone(group: string, topic: string, partition: number): OffsetCommitRecord {
+  return { kind: 'offsetCommit', key: { group, topic, partition }, value: null };
+}
+
+export function groupTombstone(group: string): GroupMetadataRecord {
+  return { kind: 'groupMetadata', key: { group }, value: null };
+}
+
+function versioned<M extends Message>(message: M, bytes: Buffer): Decoded<M> {
+  return bodyOf(message, new Reader(bytes).int16(), bytes);
+}

@@ -1,0 +1,152 @@
+/**
+ * The state of a partition of __consumer_offsets: the groups and offsets in its records, and the classic groups in
+ * memory.
+ */
+
+import { KafkaError } from '../../../../protocol/errors.ts';
+import type { Clock } from '../../../common/platform/clock.ts';
+import type { Logger } from '../../../common/platform/logging/logger.ts';
+import type { Random } from '../../../common/platform/random.ts';
+import type { Change, MetadataImage, TopicImage } from '../../metadata/image/image.ts';
+import type { Decision } from '../runtime/decision.ts';
+import type { ShardPorts } from '../runtime/shard.ts';
+import type { ShardBackground } from '../runtime/shard-background.ts';
+import type { ShardTimers } from '../runtime/shard-timers.ts';
+import type { StateLedger } from '../runtime/state-budget.ts';
+import { LATEST, type Offset, type SnapshotRegistry, TimelineMap } from '../runtime/timeline.ts';
+import { ClassicAsGroup } from './classic/classic-as-group.ts';
+import { ClassicGroups } from './classic/classic-groups.ts';
+import type { GroupCoordinatorConfig } from './config.ts';
+import type { ConsumerGroup } from './consumer/consumer-group.ts';
+import type { Group, GroupType } from './group.ts';
+import type { GroupCounts } from './group-counts.ts';
+import type { GroupMetadataValue, GroupRecord } from './group-records.ts';
+import { groupHash, topicHash } from './metadata-hash.ts';
+import type { HeartbeatPace } from './modern/heartbeat-pace.ts';
+import { OffsetStore } from './offsets/offset-store.ts';
+import type { ShareGroup } from './share/share-group.ts';
+import type { StreamsGroup } from './streams/streams-group.ts';
+
+/** The last written generation of a classic group; null metadata if it has only offsets. */
+interface SavedClassicGroup {
+  readonly type: 'classic';
+  readonly metadata: GroupMetadataValue | null;
+}
+
+export type SavedGroup = SavedClassicGroup | ConsumerGroup | ShareGroup | StreamsGroup;
+
+export type GroupWrite<T> = Decision<GroupRecord, T>;
+
+export interface GroupStateOptions {
+  readonly config: GroupCoordinatorConfig;
+  readonly random: Random;
+  readonly pace: HeartbeatPace;
+  readonly counts: GroupCounts;
+}
+
+export class GroupState {
+  readonly registry: SnapshotRegistry;
+  readonly ledger: StateLedger;
+  readonly timers: ShardTimers<GroupRecord>;
+  readonly background: ShardBackground<GroupRecord>;
+  readonly image: () => MetadataImage;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly config: GroupCoordinatorConfig;
+  readonly random: Random;
+  readonly pace: HeartbeatPace;
+  readonly counts: GroupCounts;
+  /** By group id. */
+  readonly groups: TimelineMap<string, SavedGroup>;
+  readonly offsets: OffsetStore;
+  readonly classic: ClassicGroups;
+  /** The hashes of topics by name, as far as they were needed. */
+  readonly #topicHashes = new Map<string, bigint>();
+  /** Rises whenever topics change. */
+  topicsVersion = 0;
+  /** The offset of the metadata in which the newest topics appeared. */
+  newTopicsOffset = -1;
+
+  constructor(ports: ShardPorts<GroupRecord>, { config, random, pace, counts }: GroupStateOptions) {
+    const { registry, ledger, timers, background, image, clock, logger } = ports;
+    this.registry = registry;
+    this.ledger = ledger;
+    this.timers = timers;
+    this.background = background;
+    this.image = image;
+    this.clock = clock;
+    this.logger = logger;
+    this.config = config;
+    this.random = random;
+    this.pace = pace;
+    this.counts = counts;
+    this.groups = new TimelineMap(registry);
+    this.offsets = new OffsetStore(registry);
+    this.classic = new ClassicGroups({
+      ledger,
+      timers,
+      clock,
+      logger,
+      random,
+      config,
+      saved: (groupId) => {
+        const saved = this.groups.get(groupId);
+        return saved?.type === 'classic' ? saved.metadata : undefined;
+      },
+    });
+  }
+
+  /** The group as of `at`. A classic group is shown as it is now, because it rebalances in memory. */
+  group(groupId: string, at: Offset = LATEST): Group | undefined {
+    const stored = this.groups.get(groupId, at);
+    if (stored?.type !== 'classic') return stored;
+    return new ClassicAsGroup(this.classic, this.classic.peek(groupId, stored.metadata));
+  }
+
+  /** Undefined also for groups of another type. */
+  consumerGroup(groupId: string, at: Offset = LATEST): ConsumerGroup | undefined {
+    const stored = this.groups.get(groupId, at);
+    return stored?.type === 'consumer' ? stored : undefined;
+  }
+
+  /** Undefined also for groups of another type. */
+  shareGroup(groupId: string, at: Offset = LATEST): ShareGroup | undefined {
+    const stored = this.groups.get(groupId, at);
+    return stored?.type === 'share' ? stored : undefined;
+  }
+
+  /** Undefined also for groups of another type. */
+  streamsGroup(groupId: string, at: Offset = LATEST): StreamsGroup | undefined {
+    const stored = this.groups.get(groupId, at);
+    return stored?.type === 'streams' ? stored : undefined;
+  }
+
+  /** The error for a group that does not exist, or has another type than the request needs. */
+  notFound(groupId: string, type: GroupType, at: Offset = LATEST): KafkaError {
+    const reason = this.groups.has(groupId, at) ? `is not a ${type} group` : 'not found';
+    return new KafkaError('GROUP_ID_NOT_FOUND', `Group ${groupId} ${reason}.`);
+  }
+
+  /** The hash of those of a group's topics that exist. If it changes, the group needs a new assignment. */
+  metadataHash(topicNames: Iterable<string>): bigint {
+    const { topicsByName, brokers } = this.image();
+    const hashes = new Map<string, bigint>();
+    for (const name of topicNames) {
+      const topic = topicsByName.get(name);
+      if (topic === undefined || hashes.has(name)) continue;
+      const hash = this.#topicHashes.get(name) ?? topicHash(topic, brokers);
+      this.#topicHashes.set(name, hash);
+      hashes.set(name, hash);
+    }
+    return groupHash(hashes);
+  }
+
+  /** Topics were created, changed or deleted. Groups compare them with their next heartbeat. */
+  topicsChanged(changes: readonly Change<TopicImage>[]): void {
+    this.topicsVersion++;
+    for (const { before, after } of changes) {
+      this.#topicHashes.delete((after ?? before)!.name);
+      if (before === null) this.newTopicsOffset = this.image().offset;
+    }
+  }
+}

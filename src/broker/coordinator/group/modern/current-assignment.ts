@@ -1,0 +1,183 @@
+/**
+ * What a member of a group has now, and its next step towards the target (KIP-848). A partition goes to its next owner only when
+ * the old one no longer reports it, so it has one owner at any time. Kafka's `CurrentAssignmentBuilder`.
+ */
+import { KafkaError } from '../../../../../protocol/errors.ts';
+import type { Assignment } from '../assignors/assignor.ts';
+
+/** The epoch of a member that joins. */
+export const JOINING_EPOCH = 0;
+/** The epoch of a member that leaves. */
+export const LEAVING_EPOCH = -1;
+/** The epoch of a static member that is away and will come back. */
+export const AWAY_EPOCH = -2;
+
+/** Partitions with the epochs in which the member got them, by topic id. */
+export type OwnedPartitions = ReadonlyMap<string, ReadonlyMap<number, number>>;
+
+/** Kafka's codes. Any other means that a newer version has written the state. */
+export const MemberState = {
+  /** The member has its target assignment. */
+  STABLE: 0,
+  /** It must give up partitions before it can reach the next epoch. */
+  UNREVOKED_PARTITIONS: 1,
+  /** It waits for partitions that other members still have. */
+  UNRELEASED_PARTITIONS: 2,
+} as const;
+
+export interface CurrentAssignment {
+  readonly epoch: number;
+  /** The epoch before, which the member still sends if the answer with the new one was lost. */
+  readonly previousEpoch: number;
+  readonly state: number;
+  readonly assigned: OwnedPartitions;
+  /** Partitions that the member still has, and must give up. */
+  readonly revoking: OwnedPartitions;
+}
+
+/** A member that has just joined. */
+export const NO_ASSIGNMENT: CurrentAssignment = {
+  epoch: 0,
+  previousEpoch: -1,
+  state: MemberState.STABLE,
+  assigned: new Map(),
+  revoking: new Map(),
+};
+
+/** The partitions that a member reports. */
+export type ReportedPartitions = readonly { readonly topicId: string; readonly partitions: readonly number[] }[];
+
+export interface ReconciledMember {
+  readonly current: CurrentAssignment;
+  readonly target: Assignment;
+  readonly targetEpoch: number;
+  /** The ids of its topics. Others are taken away, even if the target still has them. */
+  readonly topicIds: Pick<ReadonlySet<string>, 'has'>;
+  readonly hasSubscriptionChanged: boolean;
+  /** Null if nothing has changed since the last report: the member still has all its partitions. */
+  readonly reported: ReportedPartitions | null;
+  /** Whether no member has the partition. */
+  isFree(topicId: string, partition: number): boolean;
+}
+
+/** Whether the member has reached the target assignment of an epoch. */
+export function isReconciled({ state, epoch }: CurrentAssignment, targetEpoch: number): boolean {
+  return state === MemberState.STABLE && epoch === targetEpoch;
+}
+
+/**
+ * The member's next assignment; the same object if nothing changes.
+ * @param step makes the step if the member is ready for one
+ * @throws FENCED_MEMBER_EPOCH if the state is unknown
+ */
+export function reconcile(member: ReconciledMember, step = towardsTarget): CurrentAssignment {
+  const next = nextAssignment(member, step);
+  return isSame(member.current, next) ? member.current : next;
+}
+
+function nextAssignment(member: ReconciledMember, step: typeof towardsTarget): CurrentAssignment {
+  const { current, targetEpoch, hasSubscriptionChanged, reported } = member;
+  switch (current.state) {
+    case MemberState.STABLE:
+      if (current.epoch !== targetEpoch) return step(member);
+      return hasSubscriptionChanged ? withoutOldTopics(member) : current;
+    case MemberState.UNREVOKED_PARTITIONS:
+      if (!reportsAny(reported, current.revoking)) return step(member);
+      return hasSubscriptionChanged ? withoutOldTopics(member) : current;
+    case MemberState.UNRELEASED_PARTITIONS:
+      return step(member);
+    default:
+      if (reported?.length === 0) return step(member);
+      throw new KafkaError('FENCED_MEMBER_EPOCH', 'The member is in an unknown state and has to join again.');
+  }
+}
+
+/** Whether the member still has some of these partitions. */
+function reportsAny(reported: ReportedPartitions | null, partitions: OwnedPartitions): boolean {
+  if (partitions.size === 0) return false;
+  return (
+    reported?.some(({ topicId, partitions: numbers }) => {
+      const owned = partitions.get(topicId);
+      return owned !== undefined && numbers.some((partition) => owned.has(partition));
+    }) ?? true
+  );
+}
+
+/** Whether the member reports these partitions and no others. */
+export function reportsExactly(reported: ReportedPartitions, partitions: OwnedPartitions): boolean {
+  const missing = new Map(Array.from(partitions, ([topicId, owned]) => [topicId, new Set(owned.keys())]));
+  return (
+    reported.every(({ topicId, partitions: numbers }) => numbers.every((each) => missing.get(topicId)?.delete(each))) &&
+    [...missing.values()].every(({ size }) => size === 0)
+  );
+}
+
+/** Takes away what is not in the target. When the member has given it up, adds the new partitions that are free. */
+export function towardsTarget(member: ReconciledMember): CurrentAssignment {
+  const { current, target, targetEpoch, topicIds, reported } = member;
+  const assigned = new Map<string, ReadonlyMap<number, number>>();
+  const revoking = new Map<string, ReadonlyMap<number, number>>();
+  for (const [topicId, owned] of current.assigned) {
+    const wanted = new Set(topicIds.has(topicId) ? target.get(topicId) : []);
+    const [kept, lost] = [new Map<number, number>(), new Map<number, number>()];
+    for (const [partition, epoch] of owned) (wanted.has(partition) ? kept : lost).set(partition, epoch);
+    if (kept.size > 0) assigned.set(topicId, kept);
+    if (lost.size > 0) revoking.set(topicId, lost);
+  }
+  if (reportsAny(reported, revoking)) {
+    const state = MemberState.UNREVOKED_PARTITIONS;
+    return { epoch: current.epoch, previousEpoch: current.epoch, state, assigned, revoking };
+  }
+  let isWaiting = false;
+  for (const [topicId, partitions] of target) {
+    if (!topicIds.has(topicId)) continue;
+    const kept = assigned.get(topicId);
+    const all = new Map(kept);
+    for (const partition of partitions) {
+      if (all.has(partition)) continue;
+      // What this member has just given up is free for itself.
+      const isFree = current.revoking.get(topicId)?.has(partition) || member.isFree(topicId, partition);
+      if (isFree) all.set(partition, targetEpoch);
+      else isWaiting = true;
+    }
+    if (all.size > 0) assigned.set(topicId, all);
+  }
+  const state = isWaiting ? MemberState.UNRELEASED_PARTITIONS : MemberState.STABLE;
+  return { epoch: targetEpoch, previousEpoch: current.epoch, state, assigned, revoking: new Map() };
+}
+
+/** Takes away the partitions of topics that the member no longer subscribes to, without waiting for a new target. */
+function withoutOldTopics({ current, topicIds, reported }: ReconciledMember): CurrentAssignment {
+  const old = [...current.assigned].filter(([topicId]) => !topicIds.has(topicId));
+  if (old.length === 0) return current;
+  const assigned = new Map([...current.assigned].filter(([topicId]) => topicIds.has(topicId)));
+  const revoking = new Map(current.revoking);
+  for (const [topicId, owned] of old) revoking.set(topicId, new Map([...(revoking.get(topicId) ?? []), ...owned]));
+  const next = { ...current, previousEpoch: current.epoch, assigned };
+  if (!reportsAny(reported, revoking)) return next;
+  return { ...next, state: MemberState.UNREVOKED_PARTITIONS, revoking };
+}
+
+function isSame(a: CurrentAssignment, b: CurrentAssignment): boolean {
+  return (
+    a === b ||
+    (a.epoch === b.epoch &&
+      a.previousEpoch === b.previousEpoch &&
+      a.state === b.state &&
+      areSamePartitions(a.assigned, b.assigned) &&
+      areSamePartitions(a.revoking, b.revoking))
+  );
+}
+
+export function areSamePartitions(a: OwnedPartitions, b: OwnedPartitions, { ignoresEpochs = false } = {}): boolean {
+  if (a === b) return true;
+  if (a.size !== b.size) return false;
+  for (const [topicId, owned] of a) {
+    const other = b.get(topicId);
+    if (other?.size !== owned.size) return false;
+    for (const [partition, epoch] of owned) {
+      if (ignoresEpochs ? !other.has(partition) : other.get(partition) !== epoch) return false;
+    }
+  }
+  return true;
+}

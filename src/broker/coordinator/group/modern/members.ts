@@ -1,0 +1,162 @@
+/** Finds or creates the member that sends a heartbeat, and checks its epoch. Kafka's rules for dynamic and static members. */
+
+import { KafkaError } from '../../../../../protocol/errors.ts';
+import { heapBytes } from '../../../../common/collections/heap-bytes.ts';
+import { TIMER_BYTES } from '../../runtime/shard-timers.ts';
+import type { StateLedger } from '../../runtime/state-budget.ts';
+import { AWAY_EPOCH, JOINING_EPOCH, type OwnedPartitions, type ReportedPartitions } from './current-assignment.ts';
+import type { ModernGroup } from './modern-group.ts';
+import type { ModernRecord } from './modern-records.ts';
+import type { ModernMember } from './roster.ts';
+
+/** The fields of a heartbeat that name its sender. */
+export interface SenderIdentity {
+  readonly memberId: string;
+  readonly memberEpoch: number;
+  readonly instanceId: string | null;
+}
+
+export interface Sender<M extends ModernMember> {
+  readonly member: M;
+  /** The static member that it replaces. */
+  readonly replaced: M | null;
+}
+
+/**
+ * Adds the records that replace a static member to `records`.
+ * @throws UNKNOWN_MEMBER_ID, FENCED_MEMBER_EPOCH, UNRELEASED_INSTANCE_ID, FENCED_INSTANCE_ID
+ */
+export function senderOf<M extends ModernMember>(
+  group: ModernGroup<M>,
+  identity: SenderIdentity,
+  reported: ReportedPartitions | null,
+  records: ModernRecord[],
+): Sender<M> {
+  const { memberId, memberEpoch, instanceId } = identity;
+  if (memberEpoch !== JOINING_EPOCH) {
+    const member = knownMember(group, identity);
+    checkEpoch(group, member, memberEpoch, reported);
+    return { member, replaced: null };
+  }
+  const existing = instanceId === null ? undefined : group.instance(instanceId);
+  // The same static member joins again if the answer was lost. Kafka refuses it, and the client gives up.
+  if (existing === undefined || existing.memberId === memberId) {
+    return { member: group.members.get(memberId) ?? group.newMember(memberId), replaced: null };
+  }
+  if (!group.usesClassicProtocol(existing) && existing.current.epoch !== AWAY_EPOCH) {
+    const message = `Static member ${memberId} with instance id ${instanceId} cannot join the group because the instance id is owned by ${existing.memberId} member.`;
+    throw new KafkaError('UNRELEASED_INSTANCE_ID', message);
+  }
+  return replaceStatic(group, existing, memberId, records);
+}
+
+/** @throws UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID */
+export function knownMember<M extends ModernMember>(
+  group: ModernGroup<M>,
+  { memberId, instanceId }: SenderIdentity,
+): M {
+  return instanceId === null ? group.member(memberId) : staticMember(group, instanceId, memberId);
+}
+
+/** A static member came back with another id. It keeps its description and its partitions. */
+export function replaceStatic<M extends ModernMember>(
+  group: ModernGroup<M>,
+  replaced: M,
+  memberId: string,
+  records: ModernRecord[],
+): Sender<M> {
+  const { groupId, records: make } = group;
+  const member = { ...replaced, memberId, current: { ...replaced.current, epoch: 0, previousEpoch: 0 } };
+  records.push(
+    ...make.memberTombstones(groupId, replaced.memberId),
+    make.subscriptionRecord(groupId, memberId, member.subscription),
+    make.targetRecord(groupId, memberId, group.target(replaced.memberId)),
+    make.currentRecord(groupId, memberId, member.current),
+  );
+  return { member, replaced };
+}
+
+/** A static member leaves for a while. It keeps its partitions until its session ends. */
+export function awayRecord<M extends ModernMember>(group: ModernGroup<M>, { memberId, current }: M): ModernRecord {
+  const assigned = Array.from(current.assigned, ([id, epochs]): [string, ReadonlyMap<number, number>] => [
+    id,
+    new Map(Array.from(epochs.keys(), (partition) => [partition, 0])),
+  ]);
+  const away = { ...current, epoch: AWAY_EPOCH, assigned: new Map(assigned), revoking: new Map() };
+  return group.records.currentRecord(group.groupId, memberId, away);
+}
+
+/**
+ * Members that are in the group already may stay in it.
+ * @throws GROUP_MAX_SIZE_REACHED
+ */
+export function checkSize<M extends ModernMember>(group: ModernGroup<M>, sender: Sender<M>, maxSize: number): void {
+  const { memberId } = sender.replaced ?? sender.member;
+  if (group.members.has(memberId) || group.roster().numMembers < maxSize) return;
+  const message = `The ${group.type} group has reached its maximum capacity of ${maxSize} members.`;
+  throw new KafkaError('GROUP_MAX_SIZE_REACHED', message);
+}
+
+/**
+ * Checks the client's share of the `StateBudget`. A member whose subscription does not grow always passes.
+ * @param groupBytes what the member adds to the group, beside itself
+ * @throws GROUP_MAX_SIZE_REACHED
+ */
+export function checkBudget<M extends ModernMember>(
+  ledger: StateLedger,
+  group: ModernGroup<M>,
+  { member, replaced }: Sender<M>,
+  subscription: M['subscription'],
+  groupBytes = 0,
+): void {
+  const isKnown = group.members.has(member.memberId);
+  if (isKnown && subscription === member.subscription) return;
+  // A new ID is in the keys of three records, and in a timer.
+  const idBytes = isKnown ? 0 : TIMER_BYTES + 4 * heapBytes([group.groupId, member.memberId]);
+  const bytes = groupBytes + idBytes + heapBytes(subscription);
+  if (!isKnown && replaced === null) ledger.check(bytes, 'new', 'GROUP_MAX_SIZE_REACHED');
+  else ledger.check(bytes - heapBytes(member.subscription), 'growth', 'GROUP_MAX_SIZE_REACHED');
+}
+
+/** @throws UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID */
+export function staticMember<M extends ModernMember>(group: ModernGroup<M>, instanceId: string, memberId: string): M {
+  const member = group.instance(instanceId);
+  if (member === undefined) throw new KafkaError('UNKNOWN_MEMBER_ID', `Instance id ${instanceId} is unknown.`);
+  if (member.memberId === memberId) return member;
+  const message = `Static member ${memberId} with instance id ${instanceId} was fenced by member ${member.memberId}.`;
+  throw new KafkaError('FENCED_INSTANCE_ID', message);
+}
+
+/** A member may send its previous epoch if it has not got more partitions since: the answer with the new one was lost. */
+function checkEpoch(
+  { type }: Pick<ModernGroup<ModernMember>, 'type'>,
+  { current }: ModernMember,
+  epoch: number,
+  reported: ReportedPartitions | null,
+): void {
+  if (epoch === current.epoch) return;
+  const isPrevious = epoch === current.previousEpoch && epoch < current.epoch;
+  if (isPrevious && isAssigned(current.assigned, reported)) return;
+  const size = epoch > current.epoch ? 'greater' : 'smaller';
+  throw new KafkaError(
+    'FENCED_MEMBER_EPOCH',
+    `The ${type} group member has a ${size} member epoch (${epoch}) than the one known by the group coordinator (${current.epoch}). The member must abandon all its partitions and rejoin.`,
+  );
+}
+
+function isAssigned(assigned: OwnedPartitions, reported: ReportedPartitions | null): boolean {
+  return (
+    reported?.every(({ topicId, partitions }) =>
+      partitions.every((partition) => assigned.get(topicId)?.has(partition)),
+    ) ?? false
+  );
+}
+
+/** @throws INVALID_REQUEST if a field of a heartbeat is blank */
+export function checkNotEmpty(name: string, value: string | null): void {
+  if (value?.trim() === '') throw invalidRequest(`${name} can't be empty.`);
+}
+
+export function invalidRequest(message: string): KafkaError {
+  return new KafkaError('INVALID_REQUEST', message);
+}

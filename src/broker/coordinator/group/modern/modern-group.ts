@@ -1,0 +1,245 @@
+/**
+ * What groups have in common whose partitions the broker assigns (KIP-848): members, their targets, and epochs. The group's epoch
+ * rises when a new assignment is needed. The assignment has the epoch for which it was made, and each member has the epoch that it
+ * has reached.
+ */
+import { KafkaError } from '../../../../../protocol/errors.ts';
+import { LATEST, type Offset, type SnapshotRegistry, TimelineMap, TimelineValue } from '../../runtime/timeline.ts';
+import type { Assignment } from '../assignors/assignor.ts';
+import { type Committer, isAnonymous, type PartitionCheck } from '../group.ts';
+import type { CommittedOffset } from '../offsets/offset-store.ts';
+import {
+  areSamePartitions,
+  type CurrentAssignment,
+  isReconciled,
+  NO_ASSIGNMENT,
+  type OwnedPartitions,
+  type ReportedPartitions,
+  reportsExactly,
+} from './current-assignment.ts';
+import type { ModernGroupType, ModernRecord } from './modern-records.ts';
+import { type ModernMember, Roster } from './roster.ts';
+
+export interface GroupEpochs {
+  readonly epoch: number;
+  /** The hash of the topics for which the epoch was set. */
+  readonly metadataHash: bigint;
+  readonly assignmentEpoch: number;
+  /** When the targets were computed; 0 if the next ones need not wait. */
+  readonly assignedAtMs: number;
+}
+
+/** Creates the records that each type of group has in its own format. */
+export interface RecordMakers<M extends ModernMember> {
+  subscriptionRecord(groupId: string, memberId: string, subscription: M['subscription']): ModernRecord;
+  targetRecord(groupId: string, memberId: string, target: Assignment): ModernRecord;
+  currentRecord(groupId: string, memberId: string, current: CurrentAssignment): ModernRecord;
+  assignmentRecord(groupId: string, assignmentEpoch: number, assignedAtMs: number): ModernRecord;
+  memberTombstones(groupId: string, memberId: string): ModernRecord[];
+}
+
+/** The first member raises the epoch to 2, as in Kafka. */
+export const NEW_EPOCHS: GroupEpochs = { epoch: 1, metadataHash: 0n, assignmentEpoch: -1, assignedAtMs: 0 };
+
+const NO_PARTITIONS: Assignment = new Map();
+
+export abstract class ModernGroup<M extends ModernMember> {
+  abstract readonly type: ModernGroupType;
+  abstract readonly records: RecordMakers<M>;
+  readonly groupId: string;
+  /** By member id. */
+  readonly members: TimelineMap<string, M>;
+  /** By member id. */
+  readonly targets: TimelineMap<string, Assignment>;
+  /** The version of the topics (`GroupState.topicsVersion`) with which `metadataHash` was last compared. */
+  checkedTopicsVersion = -1;
+  readonly #epochs: TimelineValue<GroupEpochs>;
+  #roster: Roster<M> | null = null;
+  /**
+   * The assignment that each member last reported; null if it reported other partitions. Kafka's records have no such field, so a new
+   * coordinator starts without entries, and resends assignments.
+   */
+  readonly #acknowledged = new Map<string, OwnedPartitions | null>();
+
+  constructor(groupId: string, registry: SnapshotRegistry, epochs = NEW_EPOCHS) {
+    this.groupId = groupId;
+    this.members = new TimelineMap(registry);
+    this.targets = new TimelineMap(registry);
+    this.#epochs = new TimelineValue(registry, epochs);
+  }
+
+  /** A member that has just joined, and has no record yet. */
+  abstract newMember(memberId: string): M;
+
+  /** Applies a record of the group's own type. Returns false if it removes the group. */
+  abstract replay(record: ModernRecord): boolean;
+
+  /** Records were reverted. */
+  onReverted(): void {
+    this.#roster = null;
+    this.checkedTopicsVersion = -1;
+    for (const memberId of this.#acknowledged.keys())
+      if (!this.members.has(memberId)) this.#acknowledged.delete(memberId);
+  }
+
+  epochs(at?: Offset): GroupEpochs {
+    return this.#epochs.get(at);
+  }
+
+  protected setEpochs(epochs: Partial<GroupEpochs>): void {
+    this.#epochs.set({ ...this.#epochs.get(), ...epochs });
+  }
+
+  protected replayAssignment(value: { assignmentEpoch: number; assignmentTimestamp: number } | null): void {
+    this.setEpochs({ assignmentEpoch: value?.assignmentEpoch ?? -1, assignedAtMs: value?.assignmentTimestamp ?? 0 });
+  }
+
+  protected replayTarget(memberId: string, target: Assignment | null): void {
+    if (target === null) this.targets.delete(memberId);
+    else this.targets.set(memberId, target);
+  }
+
+  protected replaySubscription(memberId: string, subscription: M['subscription'] | null): void {
+    const before = this.members.get(memberId);
+    this.#replace(memberId, before, subscription && { ...(before ?? this.newMember(memberId)), subscription });
+  }
+
+  protected replayCurrent(memberId: string, current: CurrentAssignment | null): void {
+    const before = this.members.get(memberId);
+    if (before === undefined && current === null) return;
+    this.#replace(memberId, before, { ...(before ?? this.newMember(memberId)), current: current ?? NO_ASSIGNMENT });
+  }
+
+  /** Updates the roster, because in large groups it takes long to make. */
+  #replace(memberId: string, before: M | undefined, after: M | null): void {
+    if (after === null) {
+      this.members.delete(memberId);
+      this.#acknowledged.delete(memberId);
+    } else this.members.set(memberId, after);
+    if (before !== undefined) this.#roster?.remove(before);
+    if (after !== null) this.#roster?.add(after);
+  }
+
+  roster(): Roster<M> {
+    this.#roster ??= new Roster(this.members.values(), (member, id) => this.ownerKey(member, id));
+    return this.#roster;
+  }
+
+  /** The key in `Roster.owners` for the member's partitions of an id. Partitions with the same key have one owner. */
+  ownerKey(_member: M, id: string): string {
+    return id;
+  }
+
+  /**
+   * Records the partitions that a heartbeat reports (null if they are unchanged), and returns whether the member's last report matches
+   * `current`. Until it does, each response must contain the assignment, because an earlier one may have been lost (ADR 0072).
+   */
+  acknowledge(
+    memberId: string,
+    reported: ReportedPartitions | null,
+    { assigned, revoking }: CurrentAssignment,
+  ): boolean {
+    if (reported !== null && this.members.has(memberId)) {
+      this.#acknowledged.set(memberId, reportsExactly(reported, assigned) ? assigned : null);
+    }
+    const acknowledged = this.#acknowledged.get(memberId);
+    if (acknowledged === undefined) return assigned.size === 0 && revoking.size === 0;
+    return acknowledged !== null && areSamePartitions(acknowledged, assigned, { ignoresEpochs: true });
+  }
+
+  isEmpty(at?: Offset): boolean {
+    return this.members.isEmpty(at);
+  }
+
+  target(memberId: string, at?: Offset): Assignment {
+    return this.targets.get(memberId, at) ?? NO_PARTITIONS;
+  }
+
+  /** @throws UNKNOWN_MEMBER_ID */
+  member(memberId: string, at?: Offset): M {
+    const member = this.members.get(memberId, at);
+    if (member !== undefined) return member;
+    throw new KafkaError('UNKNOWN_MEMBER_ID', `Member ${memberId} is not a member of group ${this.groupId}.`);
+  }
+
+  /** The static member of an instance. */
+  instance(instanceId: string): M | undefined {
+    const memberId = this.roster().instances.get(instanceId);
+    return memberId === undefined ? undefined : this.members.get(memberId);
+  }
+
+  /** Only consumer groups have such members, while they change their protocol. */
+  usesClassicProtocol(_member: M): boolean {
+    return false;
+  }
+
+  stateName(at: Offset = LATEST): string {
+    if (this.isEmpty(at)) return 'Empty';
+    const { epoch, assignmentEpoch } = this.epochs(at);
+    if (epoch > assignmentEpoch) return 'Assigning';
+    for (const { current } of this.members.values(at)) {
+      if (!isReconciled(current, assignmentEpoch)) return 'Reconciling';
+    }
+    return 'Stable';
+  }
+
+  staysWithoutOffsets(): boolean {
+    return false;
+  }
+
+  /**
+   * A member may use an epoch that is not older than its partition (KIP-1251). Otherwise, its commits would fail in each
+   * rebalance, also for partitions that it keeps.
+   * @throws UNKNOWN_MEMBER_ID, STALE_MEMBER_EPOCH, UNSUPPORTED_VERSION; ILLEGAL_GENERATION for members of the classic protocol
+   */
+  checkCommit(committer: Committer, isTransactional: boolean): PartitionCheck | null {
+    const { generationId: epoch, memberId, knowsMemberEpochs } = committer;
+    if (epoch < 0 && this.isEmpty()) return null;
+    if (isTransactional && isAnonymous(committer)) return null;
+    const member = this.member(memberId);
+    if (!isTransactional && !knowsMemberEpochs && !this.usesClassicProtocol(member)) {
+      const message = `OffsetCommit version 9 or above must be used by members using the ${this.type} group protocol`;
+      throw new KafkaError('UNSUPPORTED_VERSION', message);
+    }
+    return this.#checkEpoch(member, epoch);
+  }
+
+  #checkEpoch(member: M, epoch: number): PartitionCheck | null {
+    const { current } = member;
+    if (epoch === current.epoch) return null;
+    const refuse = (reason: string): never => this.#refuseEpoch(member, epoch, reason);
+    if (epoch > current.epoch) return refuse(`but its epoch is ${current.epoch}`);
+    return (topic, topicId, partition) => {
+      const id = this.assignedId(topic, topicId);
+      const since = current.assigned.get(id)?.get(partition) ?? current.revoking.get(id)?.get(partition);
+      if (since === undefined) refuse(`but it does not have partition ${partition} of topic ${topic}`);
+      else if (epoch < since) refuse(`but it got partition ${partition} of topic ${topic} in epoch ${since}`);
+    };
+  }
+
+  /** The id under which assignments have the partitions of a topic. */
+  protected assignedId(_topic: string, topicId: string): string {
+    return topicId;
+  }
+
+  /**
+   * Accepts the same epochs as `checkCommit`. Apache Kafka accepts only the current one, so clients whose epoch rises during the
+   * request have to ask again.
+   * @throws UNKNOWN_MEMBER_ID, STALE_MEMBER_EPOCH; ILLEGAL_GENERATION for members of the classic protocol
+   */
+  checkFetch(memberId: string | null, memberEpoch: number, at: Offset): PartitionCheck | null {
+    if (memberId === null && memberEpoch < 0) return null;
+    return this.#checkEpoch(this.member(memberId ?? '', at), memberEpoch);
+  }
+
+  #refuseEpoch(member: M, epoch: number, reason: string): never {
+    const error = this.usesClassicProtocol(member) ? 'ILLEGAL_GENERATION' : 'STALE_MEMBER_EPOCH';
+    throw new KafkaError(error, `Member ${member.memberId} sent epoch ${epoch}, ${reason}.`);
+  }
+
+  checkOffsetDeletion(): void {}
+
+  idleSince({ commitTimestampMs }: CommittedOffset): number | null {
+    return commitTimestampMs;
+  }
+}

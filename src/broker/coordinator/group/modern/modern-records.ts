@@ -1,0 +1,198 @@
+/**
+ * The records of groups whose partitions the broker assigns, by Kafka's name. Each key begins with the group's id. All have
+ * version 0.
+ */
+import {
+  consumerGroupCurrentMemberAssignmentKey,
+  consumerGroupCurrentMemberAssignmentValue,
+} from '../../../../../protocol/schema/records/consumer-group-current-member-assignment.ts';
+import {
+  consumerGroupMemberMetadataKey,
+  consumerGroupMemberMetadataValue,
+} from '../../../../../protocol/schema/records/consumer-group-member-metadata.ts';
+import {
+  consumerGroupMetadataKey,
+  consumerGroupMetadataValue,
+} from '../../../../../protocol/schema/records/consumer-group-metadata.ts';
+import {
+  consumerGroupPartitionMetadataKey,
+  consumerGroupPartitionMetadataValue,
+} from '../../../../../protocol/schema/records/consumer-group-partition-metadata.ts';
+import {
+  consumerGroupRegularExpressionKey,
+  consumerGroupRegularExpressionValue,
+} from '../../../../../protocol/schema/records/consumer-group-regular-expression.ts';
+import {
+  consumerGroupTargetAssignmentMemberKey,
+  consumerGroupTargetAssignmentMemberValue,
+} from '../../../../../protocol/schema/records/consumer-group-target-assignment-member.ts';
+import {
+  consumerGroupTargetAssignmentMetadataKey,
+  consumerGroupTargetAssignmentMetadataValue,
+} from '../../../../../protocol/schema/records/consumer-group-target-assignment-metadata.ts';
+import {
+  shareGroupCurrentMemberAssignmentKey,
+  shareGroupCurrentMemberAssignmentValue,
+} from '../../../../../protocol/schema/records/share-group-current-member-assignment.ts';
+import {
+  shareGroupMemberMetadataKey,
+  shareGroupMemberMetadataValue,
+} from '../../../../../protocol/schema/records/share-group-member-metadata.ts';
+import {
+  shareGroupMetadataKey,
+  shareGroupMetadataValue,
+} from '../../../../../protocol/schema/records/share-group-metadata.ts';
+import {
+  shareGroupStatePartitionMetadataKey,
+  shareGroupStatePartitionMetadataValue,
+} from '../../../../../protocol/schema/records/share-group-state-partition-metadata.ts';
+import {
+  shareGroupTargetAssignmentMemberKey,
+  shareGroupTargetAssignmentMemberValue,
+} from '../../../../../protocol/schema/records/share-group-target-assignment-member.ts';
+import {
+  shareGroupTargetAssignmentMetadataKey,
+  shareGroupTargetAssignmentMetadataValue,
+} from '../../../../../protocol/schema/records/share-group-target-assignment-metadata.ts';
+import {
+  streamsGroupCurrentMemberAssignmentKey,
+  streamsGroupCurrentMemberAssignmentValue,
+} from '../../../../../protocol/schema/records/streams-group-current-member-assignment.ts';
+import {
+  streamsGroupMemberMetadataKey,
+  streamsGroupMemberMetadataValue,
+} from '../../../../../protocol/schema/records/streams-group-member-metadata.ts';
+import {
+  streamsGroupMetadataKey,
+  streamsGroupMetadataValue,
+} from '../../../../../protocol/schema/records/streams-group-metadata.ts';
+import {
+  streamsGroupTargetAssignmentMemberKey,
+  streamsGroupTargetAssignmentMemberValue,
+} from '../../../../../protocol/schema/records/streams-group-target-assignment-member.ts';
+import {
+  streamsGroupTargetAssignmentMetadataKey,
+  streamsGroupTargetAssignmentMetadataValue,
+} from '../../../../../protocol/schema/records/streams-group-target-assignment-metadata.ts';
+import {
+  streamsGroupTopologyKey,
+  streamsGroupTopologyValue,
+} from '../../../../../protocol/schema/records/streams-group-topology.ts';
+import type { Decoded, Message } from '../../../../../protocol/schema/table.ts';
+import { keptCopy } from '../../../../common/collections/kept-copy.ts';
+import { bodyOf, withPrefix } from '../../runtime/record-bytes.ts';
+
+const messages = {
+  ConsumerGroupMetadata: { key: consumerGroupMetadataKey, value: consumerGroupMetadataValue },
+  /** Written by Kafka before 4.1 only. */
+  ConsumerGroupPartitionMetadata: {
+    key: consumerGroupPartitionMetadataKey,
+    value: consumerGroupPartitionMetadataValue,
+  },
+  ConsumerGroupMemberMetadata: { key: consumerGroupMemberMetadataKey, value: consumerGroupMemberMetadataValue },
+  ConsumerGroupTargetAssignmentMetadata: {
+    key: consumerGroupTargetAssignmentMetadataKey,
+    value: consumerGroupTargetAssignmentMetadataValue,
+  },
+  ConsumerGroupTargetAssignmentMember: {
+    key: consumerGroupTargetAssignmentMemberKey,
+    value: consumerGroupTargetAssignmentMemberValue,
+  },
+  ConsumerGroupCurrentMemberAssignment: {
+    key: consumerGroupCurrentMemberAssignmentKey,
+    value: consumerGroupCurrentMemberAssignmentValue,
+  },
+  ConsumerGroupRegularExpression: {
+    key: consumerGroupRegularExpressionKey,
+    value: consumerGroupRegularExpressionValue,
+  },
+  ShareGroupCurrentMemberAssignment: {
+    key: shareGroupCurrentMemberAssignmentKey,
+    value: shareGroupCurrentMemberAssignmentValue,
+  },
+  ShareGroupMemberMetadata: { key: shareGroupMemberMetadataKey, value: shareGroupMemberMetadataValue },
+  ShareGroupMetadata: { key: shareGroupMetadataKey, value: shareGroupMetadataValue },
+  ShareGroupStatePartitionMetadata: {
+    key: shareGroupStatePartitionMetadataKey,
+    value: shareGroupStatePartitionMetadataValue,
+  },
+  ShareGroupTargetAssignmentMember: {
+    key: shareGroupTargetAssignmentMemberKey,
+    value: shareGroupTargetAssignmentMemberValue,
+  },
+  ShareGroupTargetAssignmentMetadata: {
+    key: shareGroupTargetAssignmentMetadataKey,
+    value: shareGroupTargetAssignmentMetadataValue,
+  },
+  StreamsGroupCurrentMemberAssignment: {
+    key: streamsGroupCurrentMemberAssignmentKey,
+    value: streamsGroupCurrentMemberAssignmentValue,
+  },
+  StreamsGroupMemberMetadata: { key: streamsGroupMemberMetadataKey, value: streamsGroupMemberMetadataValue },
+  StreamsGroupMetadata: { key: streamsGroupMetadataKey, value: streamsGroupMetadataValue },
+  StreamsGroupTargetAssignmentMember: {
+    key: streamsGroupTargetAssignmentMemberKey,
+    value: streamsGroupTargetAssignmentMemberValue,
+  },
+  StreamsGroupTargetAssignmentMetadata: {
+    key: streamsGroupTargetAssignmentMetadataKey,
+    value: streamsGroupTargetAssignmentMetadataValue,
+  },
+  StreamsGroupTopology: { key: streamsGroupTopologyKey, value: streamsGroupTopologyValue },
+} as const;
+
+type Messages = typeof messages;
+type Kind = keyof Messages;
+export type KeyOf<K extends Kind> = Decoded<Messages[K]['key']>;
+export type ValueOf<K extends Kind> = Decoded<Messages[K]['value']>;
+
+interface RecordOf<K extends Kind> {
+  readonly kind: K;
+  readonly key: KeyOf<K>;
+  /** Null removes what the key names. */
+  readonly value: ValueOf<K> | null;
+}
+
+export type ModernRecord = { [K in Kind]: RecordOf<K> }[Kind];
+
+const kinds: ReadonlyMap<number, Kind> = new Map(
+  Object.entries(messages).map(([kind, { key }]) => [key.apiKey!, kind as Kind]),
+);
+
+export type ModernGroupType = 'consumer' | 'share' | 'streams';
+
+/** The type of the group to which a record belongs. */
+export function groupTypeOf({ kind }: ModernRecord): ModernGroupType {
+  if (kind.startsWith('Consumer')) return 'consumer';
+  return kind.startsWith('Streams') ? 'streams' : 'share';
+}
+
+const VERSION = 0;
+
+interface AnyMessages {
+  readonly key: Message;
+  readonly value: Message;
+}
+
+export function encodeModern({ kind, key, value }: ModernRecord): { key: Buffer; value: Buffer | null } {
+  const message: AnyMessages = messages[kind];
+  return {
+    key: withPrefix(message.key.apiKey!, message.key, VERSION, key),
+    value: value === null ? null : withPrefix(VERSION, message.value, VERSION, value),
+  };
+}
+
+/** Null for other types of records. */
+export function decodeModern(type: number, key: Buffer, value: Buffer | null): ModernRecord | null {
+  const kind = kinds.get(type);
+  if (kind === undefined) return null;
+  const message: AnyMessages = messages[kind];
+  const decoded = {
+    kind,
+    key: bodyOf(message.key, VERSION, key),
+    // Copied, because members keep some of the bytes.
+    value: value === null ? null : bodyOf(message.value, VERSION, keptCopy(value)),
+  };
+  // The cast is safe: key and value were decoded with the schemas of `kind`.
+  return decoded as ModernRecord;
+}

@@ -1,0 +1,80 @@
+/** Commits offsets for members of a group and for consumers that assign partitions to themselves. */
+
+import { type ErrorName, KafkaError } from '../../../../../protocol/errors.ts';
+import { heapBytes } from '../../../../common/collections/heap-bytes.ts';
+import type { Committer, PartitionCheck } from '../group.ts';
+import { newOffsetCommitValue, type OffsetCommitRecord } from '../group-records.ts';
+import type { GroupState, GroupWrite } from '../group-state.ts';
+import type { CommitRequest, TransactionalCommitRequest } from '../requests.ts';
+
+/** A known offset can always be committed with metadata up to this length, even beyond the client's budget. */
+const SHORT_METADATA_LENGTH = 128;
+
+/**
+ * Commits the offsets of a group. Returns an error for each, or NONE.
+ * @throws errors that concern the whole group: UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID, ILLEGAL_GENERATION,
+ * STALE_MEMBER_EPOCH, REBALANCE_IN_PROGRESS, GROUP_ID_NOT_FOUND
+ */
+export function commitOffsets(state: GroupState, request: CommitRequest): GroupWrite<ErrorName[]> {
+  const check = checkCommit(state, request, false);
+  const { retentionMs } = request;
+  const expiry = retentionMs === null ? {} : { expireTimestamp: Math.min(state.clock.now() + retentionMs, 2 ** 63) };
+  return decide(state, request, check, expiry, false);
+}
+
+/**
+ * Writes offsets that count when their transaction is committed. Returns an error for each, or NONE.
+ * @throws errors that concern the whole group: UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID, ILLEGAL_GENERATION,
+ * STALE_MEMBER_EPOCH, GROUP_ID_NOT_FOUND
+ */
+export function commitTransactionalOffsets(
+  state: GroupState,
+  request: TransactionalCommitRequest,
+): GroupWrite<ErrorName[]> {
+  return decide(state, request, checkCommit(state, { ...request, knowsMemberEpochs: true }, true), {}, true);
+}
+
+function decide(
+  state: GroupState,
+  { groupId, offsets }: Pick<CommitRequest, 'groupId' | 'offsets'>,
+  check: PartitionCheck | null,
+  expiry: { readonly expireTimestamp?: number },
+  isTransactional: boolean,
+): GroupWrite<ErrorName[]> {
+  const commitTimestamp = state.clock.now();
+  const records: OffsetCommitRecord[] = [];
+  let addedBytes = 0;
+  const response = offsets.map(({ topic, topicId, partition, offset, leaderEpoch, metadata }): ErrorName => {
+    // As Kafka, counts UTF-16 units.
+    if (metadata.length > state.config.offsetMetadataMaxBytes) return 'OFFSET_METADATA_TOO_LARGE';
+    check?.(topic, topicId, partition);
+    const record: OffsetCommitRecord = {
+      kind: 'offsetCommit',
+      key: { group: groupId, topic, partition },
+      value: newOffsetCommitValue({ offset, leaderEpoch, metadata, topicId, commitTimestamp, ...expiry }),
+    };
+    const known = state.offsets.get(groupId, topic, partition);
+    const isReplaced = known !== undefined && !isTransactional;
+    const bytes = isReplaced
+      ? 2 * (metadata.length - Math.max(known.metadata.length, SHORT_METADATA_LENGTH))
+      : heapBytes(record);
+    if (bytes > 0) {
+      const demand = known === undefined ? 'new' : 'growth';
+      if (!state.ledger.admits(addedBytes + bytes, demand)) return 'INVALID_COMMIT_OFFSET_SIZE';
+      addedBytes += bytes;
+    }
+    records.push(record);
+    return 'NONE';
+  });
+  state.counts.committedOffsets += records.length;
+  return { records, response };
+}
+
+/** The first commit creates a group, if it names no generation. */
+function checkCommit(state: GroupState, committer: Committer, isTransactional: boolean): PartitionCheck | null {
+  const { groupId, generationId } = committer;
+  const group = state.group(groupId);
+  if (group !== undefined) return group.checkCommit(committer, isTransactional);
+  if (generationId < 0) return null;
+  throw new KafkaError('GROUP_ID_NOT_FOUND', `there is no group ${groupId}`);
+}

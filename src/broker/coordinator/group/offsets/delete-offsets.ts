@@ -1,0 +1,49 @@
+/** Deletes offsets at an administrator's request, and the offsets of deleted topics. */
+
+import { type ErrorName, KafkaError } from '../../../../../protocol/errors.ts';
+import { ZERO_UUID } from '../../../../../protocol/wire/uuid-text.ts';
+import type { Change, TopicImage } from '../../../metadata/image/image.ts';
+import { type GroupRecord, offsetTombstone } from '../group-records.ts';
+import type { GroupState, GroupWrite } from '../group-state.ts';
+
+/**
+ * Returns an error for each partition, or NONE.
+ * @throws GROUP_ID_NOT_FOUND, and NON_EMPTY_GROUP if the topics of the group's members are unknown
+ */
+export function deleteOffsets(
+  state: GroupState,
+  groupId: string,
+  partitions: readonly { readonly topic: string; readonly partition: number }[],
+): GroupWrite<ErrorName[]> {
+  const group = state.group(groupId);
+  if (group === undefined) throw new KafkaError('GROUP_ID_NOT_FOUND', `there is no group ${groupId}`);
+  group.checkOffsetDeletion();
+  const records: GroupRecord[] = [];
+  const response = partitions.map(({ topic, partition }): ErrorName => {
+    if (group.isSubscribedTo(topic)) return 'GROUP_SUBSCRIBED_TO_TOPIC';
+    const { offsets } = state;
+    const isThere =
+      offsets.get(groupId, topic, partition) !== undefined || offsets.hasPending(groupId, topic, partition);
+    if (isThere) records.push(offsetTombstone(groupId, topic, partition));
+    return 'NONE';
+  });
+  state.counts.deletedOffsets += records.length;
+  return { records, response };
+}
+
+/** Removes the offsets of deleted topics from all groups. Offsets of a new topic with the same name stay. */
+export function deleteOffsetsOfTopics(state: GroupState, changes: readonly Change<TopicImage>[]): GroupWrite<void> {
+  const idByName = new Map<string, string>();
+  for (const { before, after } of changes) if (before !== null && after === null) idByName.set(before.name, before.id);
+  if (idByName.size === 0) return { records: [], response: undefined };
+  const records: GroupRecord[] = [];
+  for (const groupId of state.offsets.groupIds()) {
+    for (const [topic, partition, { topicId }] of state.offsets.partitionsOf(groupId)) {
+      const deletedId = idByName.get(topic);
+      if (deletedId === undefined || (topicId !== ZERO_UUID && topicId !== deletedId)) continue;
+      records.push(offsetTombstone(groupId, topic, partition));
+    }
+  }
+  state.counts.deletedOffsets += records.length;
+  return { records, response: undefined, isDivisible: true };
+}

@@ -1,0 +1,72 @@
+/** Reads the offsets of one group. */
+import { ZERO_UUID } from '../../../../../protocol/wire/uuid-text.ts';
+import { LATEST, type Offset } from '../../runtime/timeline.ts';
+import type { GroupState } from '../group-state.ts';
+import { ModernGroup } from '../modern/modern-group.ts';
+import type { FetchedOffset, GroupReader, TopicPartitionOfGroup } from '../requests.ts';
+import type { CommittedOffset } from './offset-store.ts';
+
+const NO_OFFSET = { offset: -1, leaderEpoch: -1, metadata: '' };
+
+/**
+ * The offsets as of `at`, or those of all partitions for null. LATEST is for clients that want only stable offsets:
+ * offsets that an open transaction may change are then refused.
+ * @throws UNKNOWN_MEMBER_ID, STALE_MEMBER_EPOCH
+ */
+export function fetchOffsets(
+  state: GroupState,
+  groupId: string,
+  partitions: readonly TopicPartitionOfGroup[] | null,
+  reader: GroupReader,
+  at: Offset,
+): FetchedOffset[] {
+  const group = state.groups.get(groupId, at);
+  const check = group instanceof ModernGroup ? group.checkFetch(reader.memberId, reader.memberEpoch, at) : null;
+  const offsets = partitions === null ? allOffsets(state, groupId, at) : someOffsets(state, groupId, partitions, at);
+  if (check === null) return offsets;
+  // Requests before version 10 have no topic ids.
+  const { topicsByName } = state.image();
+  for (const { topic, partition } of offsets) check(topic, topicsByName.get(topic)?.id ?? ZERO_UUID, partition);
+  return offsets;
+}
+
+function someOffsets(
+  state: GroupState,
+  groupId: string,
+  partitions: readonly TopicPartitionOfGroup[],
+  at: Offset,
+): FetchedOffset[] {
+  return partitions.map(({ topic, topicId, partition }) => {
+    const found = state.offsets.get(groupId, topic, partition, at);
+    const isOfThisTopic = found === undefined || isSameTopic(found.topicId, topicId);
+    return fetched(state, groupId, topic, partition, isOfThisTopic ? found : undefined, at);
+  });
+}
+
+/** An offset of a deleted topic does not apply to a new topic with the same name. */
+function isSameTopic(committedId: string, askedId: string): boolean {
+  return committedId === ZERO_UUID || askedId === ZERO_UUID || committedId === askedId;
+}
+
+function allOffsets(state: GroupState, groupId: string, at: Offset): FetchedOffset[] {
+  const all: FetchedOffset[] = [];
+  for (const [topic, offsets] of state.offsets.ofGroup(groupId, at)) {
+    for (const [partition, found] of offsets) all.push(fetched(state, groupId, topic, partition, found, at));
+  }
+  return all;
+}
+
+function fetched(
+  state: GroupState,
+  groupId: string,
+  topic: string,
+  partition: number,
+  found: CommittedOffset | undefined,
+  at: Offset,
+): FetchedOffset {
+  if (at === LATEST && state.offsets.hasPending(groupId, topic, partition)) {
+    return { topic, partition, error: 'UNSTABLE_OFFSET_COMMIT', ...NO_OFFSET };
+  }
+  const { offset, leaderEpoch, metadata } = found ?? NO_OFFSET;
+  return { topic, partition, error: 'NONE', offset, leaderEpoch, metadata };
+}

@@ -1,0 +1,160 @@
+/** ShareGroupHeartbeat: members join and leave, and learn their partitions. Order and rules are those of Kafka. */
+import { isDeepStrictEqual } from 'node:util';
+import type { shareGroupHeartbeatRequest } from '../../../../../protocol/schema/76-share-group-heartbeat.ts';
+import type { Decoded } from '../../../../../protocol/schema/table.ts';
+import type { HeartbeatAnswer, HeartbeatClient } from '../consumer/request.ts';
+import type { GroupState, GroupWrite } from '../group-state.ts';
+import {
+  areSamePartitions,
+  type CurrentAssignment,
+  JOINING_EPOCH,
+  LEAVING_EPOCH,
+} from '../modern/current-assignment.ts';
+import { checkBudget, checkNotEmpty, checkSize, invalidRequest, senderOf } from '../modern/members.ts';
+import type { ModernRecord } from '../modern/modern-records.ts';
+import { Sessions } from '../modern/sessions.ts';
+import { type NextGroup, nextMembers, type Target, updatedTarget } from '../modern/targets.ts';
+import { existingOrNewShareGroup, existingShareGroup } from './find-group.ts';
+import { type ShareGroup, type ShareMember, topicNamesOf } from './share-group.ts';
+import {
+  assignmentRecord,
+  currentRecord,
+  epochRecord,
+  memberTombstones,
+  subscriptionRecord,
+  toOwned,
+  toTopicPartitions,
+} from './share-group-records.ts';
+import { lacksState } from './state-changes.ts';
+import { areTargetsOutdated, shareAssigning, topicIdsOf } from './targets.ts';
+
+export type ShareHeartbeat = Decoded<typeof shareGroupHeartbeatRequest>;
+export type ShareClient = Pick<HeartbeatClient, 'clientId' | 'clientHost'>;
+
+export interface HeartbeatOutcome {
+  readonly answer: HeartbeatAnswer;
+  /** Whether partitions of the member's topics must be initialized before they can be assigned. */
+  readonly needsState: boolean;
+}
+
+export const shareSessions = new Sessions<ShareMember, ShareGroup>({
+  find: (state, groupId) => state.shareGroup(groupId),
+  timeoutMs: ({ config }, groupId) => config.groupNumber(groupId, 'share.session.timeout.ms'),
+  remove: removeMembers,
+});
+
+/** @throws INVALID_REQUEST */
+export function checkShareHeartbeat({
+  memberId,
+  groupId,
+  rackId,
+  memberEpoch,
+  subscribedTopicNames,
+}: ShareHeartbeat): void {
+  checkNotEmpty('MemberId', memberId);
+  checkNotEmpty('GroupId', groupId);
+  checkNotEmpty('RackId', rackId);
+  if (memberEpoch < LEAVING_EPOCH) throw invalidRequest('MemberEpoch is invalid.');
+  if (memberEpoch === JOINING_EPOCH && !subscribedTopicNames?.length) {
+    throw invalidRequest('SubscribedTopicNames must be set in first request.');
+  }
+}
+
+/** @throws GROUP_ID_NOT_FOUND, GROUP_MAX_SIZE_REACHED, UNKNOWN_MEMBER_ID, FENCED_MEMBER_EPOCH */
+export function shareHeartbeat(
+  state: GroupState,
+  request: ShareHeartbeat,
+  client: ShareClient,
+): GroupWrite<HeartbeatOutcome> {
+  const { groupId, memberId, memberEpoch } = request;
+  const group =
+    memberEpoch === JOINING_EPOCH ? existingOrNewShareGroup(state, groupId) : existingShareGroup(state, groupId);
+  if (memberEpoch === LEAVING_EPOCH) {
+    const answer = { memberId, memberEpoch, heartbeatIntervalMs: 0, assignment: null };
+    return { records: removeMembers(state, group, [group.member(memberId)]), response: { answer, needsState: false } };
+  }
+  const records: ModernRecord[] = [];
+  // Members report no partitions, so the previous epoch is always accepted.
+  const sender = senderOf(group, { memberId, memberEpoch, instanceId: null }, [], records);
+  checkSize(group, sender, state.config.shareMaxSize);
+  const { member: before } = sender;
+  const member = { ...before, subscription: updatedSubscription(before, request, client) };
+  const { subscription } = member;
+  checkBudget(state.ledger, group, sender, subscription);
+  if (subscription !== before.subscription) records.push(subscriptionRecord(groupId, memberId, subscription));
+  const hasNewTopics = !isDeepStrictEqual(subscription.subscribedTopicNames, before.subscription.subscribedTopicNames);
+  const next = { group, member, replacedId: null };
+  const epoch = updatedEpoch(state, next, hasNewTopics, records);
+  const target = updatedTarget(state, next, epoch, shareAssigning(state, group), records);
+  const current = before.current.epoch === epoch ? before.current : atTarget(state, member, target);
+  const hasOtherPartitions = !areSamePartitions(before.current.assigned, current.assigned);
+  if (hasOtherPartitions || current.epoch !== before.current.epoch)
+    records.push(currentRecord(groupId, memberId, current));
+  shareSessions.start(state, groupId, memberId, subscription);
+
+  const needsState = lacksState(state, group, subscription.subscribedTopicNames);
+  const longestMs = state.config.groupNumber(groupId, 'share.heartbeat.interval.ms');
+  // A member does not depend on the steps of others.
+  const isAtTarget = current.epoch === epoch;
+  const heartbeatIntervalMs = state.pace.next(isAtTarget && !needsState ? 'stable' : 'initializing', longestMs);
+  // Members report no partitions: they acknowledge an assignment by sending its epoch. It is final once that is the group's epoch.
+  const isAcknowledged = isAtTarget && memberEpoch === current.epoch;
+  // After an error, clients send all fields again and need the assignment again.
+  const isAssignmentSent = !isAcknowledged || request.subscribedTopicNames !== null;
+  const assignment = isAssignmentSent ? { topicPartitions: toTopicPartitions(current.assigned) } : null;
+  const answer = { memberId, memberEpoch: current.epoch, heartbeatIntervalMs, assignment };
+  return { records, response: { answer, needsState } };
+}
+
+/** The same object if nothing has changed. Null in the request means no change. */
+function updatedSubscription(
+  { subscription: old }: ShareMember,
+  { rackId, subscribedTopicNames: names }: ShareHeartbeat,
+  { clientId, clientHost }: ShareClient,
+): ShareMember['subscription'] {
+  const subscribedTopicNames = names === null ? old.subscribedTopicNames : [...new Set(names)].sort();
+  const updated = { rackId: rackId ?? old.rackId, clientId, clientHost, subscribedTopicNames };
+  return isDeepStrictEqual(updated, old) ? old : updated;
+}
+
+/** Raises the group's epoch if subscriptions, topics or initialized partitions have changed. */
+function updatedEpoch(
+  state: GroupState,
+  next: NextGroup<ShareMember, ShareGroup>,
+  hasNewTopics: boolean,
+  records: ModernRecord[],
+): number {
+  const { group } = next;
+  const { epoch, assignmentEpoch, metadataHash: oldHash } = group.epochs();
+  if (!hasNewTopics && group.checkedTopicsVersion === state.topicsVersion) return epoch;
+  group.checkedTopicsVersion = state.topicsVersion;
+  const names = topicNamesOf(nextMembers(next).values());
+  const metadataHash = state.metadataHash(names);
+  const isNeeded =
+    hasNewTopics ||
+    metadataHash !== oldHash ||
+    (assignmentEpoch >= epoch && areTargetsOutdated(group, topicIdsOf(state.image(), names)));
+  if (!isNeeded) return epoch;
+  records.push(epochRecord(group.groupId, { epoch: epoch + 1, metadataHash }));
+  return epoch + 1;
+}
+
+/** The target may be older than the member's subscription, or than the deletion of a topic. */
+function atTarget(state: GroupState, { current, subscription }: ShareMember, target: Target): CurrentAssignment {
+  const topicIds = topicIdsOf(state.image(), subscription.subscribedTopicNames);
+  const assigned = toOwned(new Map([...target.assignment].filter(([topicId]) => topicIds.has(topicId))));
+  if (target.epoch === current.epoch) return { ...current, assigned };
+  return { ...current, epoch: target.epoch, previousEpoch: current.epoch, assigned };
+}
+
+function removeMembers(state: GroupState, group: ShareGroup, members: readonly ShareMember[]): ModernRecord[] {
+  const { groupId } = group;
+  const left = [...group.members.values()].filter((member) => !members.includes(member));
+  const epoch = group.epochs().epoch + 1;
+  return [
+    ...members.flatMap(({ memberId }) => memberTombstones(groupId, memberId)),
+    epochRecord(groupId, { epoch, metadataHash: state.metadataHash(topicNamesOf(left)) }),
+    // The next member of an empty group gets its partitions at once.
+    ...(left.length === 0 ? [assignmentRecord(groupId, epoch, 0)] : []),
+  ];
+}

@@ -1,0 +1,125 @@
+/**
+ * A share group (KIP-932): the state in its records. Several members may have the same partition, so each takes its target at
+ * once. Its position in the partitions is stored by the share coordinators, not as offsets.
+ */
+import { KafkaError } from '../../../../../protocol/errors.ts';
+import { type Offset, type SnapshotRegistry, TimelineValue } from '../../runtime/timeline.ts';
+import { toAssignment } from '../assignors/assignor.ts';
+import type { Group } from '../group.ts';
+import { NO_ASSIGNMENT } from '../modern/current-assignment.ts';
+import { ModernGroup, NEW_EPOCHS } from '../modern/modern-group.ts';
+import type { ModernRecord } from '../modern/modern-records.ts';
+import type { ModernMember } from '../modern/roster.ts';
+import {
+  assignmentRecord,
+  currentRecord,
+  groupTombstones,
+  memberTombstones,
+  type ShareSubscription,
+  subscriptionRecord,
+  targetRecord,
+  toOwned,
+} from './share-group-records.ts';
+import { fromStatePartitionsRecord, NO_STATE_PARTITIONS, type StatePartitions } from './state-partitions.ts';
+
+export interface ShareMember extends ModernMember {
+  readonly subscription: ShareSubscription;
+}
+
+const NEW_SUBSCRIPTION: ShareMember['subscription'] = {
+  rackId: null,
+  clientId: '',
+  clientHost: '',
+  subscribedTopicNames: [],
+};
+
+export class ShareGroup extends ModernGroup<ShareMember> implements Group {
+  readonly type = 'share';
+  readonly protocolType = 'share';
+  readonly records = { assignmentRecord, currentRecord, memberTombstones, subscriptionRecord, targetRecord };
+  readonly statePartitions: TimelineValue<StatePartitions>;
+
+  constructor(groupId: string, registry: SnapshotRegistry) {
+    // An administrator can create the group without members. Kafka then shows an empty assignment of its first epoch.
+    super(groupId, registry, { ...NEW_EPOCHS, assignmentEpoch: NEW_EPOCHS.epoch });
+    this.statePartitions = new TimelineValue(registry, NO_STATE_PARTITIONS);
+  }
+
+  newMember(memberId: string): ShareMember {
+    return { memberId, subscription: NEW_SUBSCRIPTION, current: NO_ASSIGNMENT };
+  }
+
+  replay({ kind, key, value }: ModernRecord): boolean {
+    switch (kind) {
+      case 'ShareGroupMetadata':
+        if (value === null) return false;
+        this.setEpochs(value);
+        break;
+      case 'ShareGroupMemberMetadata':
+        this.replaySubscription(key.memberId, value);
+        break;
+      case 'ShareGroupTargetAssignmentMetadata':
+        this.replayAssignment(value);
+        // More partitions may have been initialized while the targets were computed.
+        this.checkedTopicsVersion = -1;
+        break;
+      case 'ShareGroupTargetAssignmentMember':
+        this.replayTarget(key.memberId, value && toAssignment(value.topicPartitions));
+        break;
+      case 'ShareGroupCurrentMemberAssignment':
+        this.replayCurrent(
+          key.memberId,
+          value && {
+            ...NO_ASSIGNMENT,
+            epoch: value.memberEpoch,
+            previousEpoch: value.previousMemberEpoch,
+            assigned: toOwned(toAssignment(value.assignedPartitions)),
+          },
+        );
+        break;
+      case 'ShareGroupStatePartitionMetadata':
+        this.statePartitions.set(value === null ? NO_STATE_PARTITIONS : fromStatePartitionsRecord(value));
+        this.checkedTopicsVersion = -1;
+        break;
+    }
+    return true;
+  }
+
+  override stateName(at?: Offset): string {
+    return this.isEmpty(at) ? 'Empty' : 'Stable';
+  }
+
+  /** As in Kafka, share groups never expire. */
+  override staysWithoutOffsets(): boolean {
+    return true;
+  }
+
+  override checkCommit(): never {
+    return this.checkOffsetDeletion();
+  }
+
+  override checkOffsetDeletion(): never {
+    throw new KafkaError('GROUP_ID_NOT_FOUND', `Group ${this.groupId} is not a consumer group.`);
+  }
+
+  /** Like any group without offsets, it has nothing to show. */
+  override checkFetch(): null {
+    return null;
+  }
+
+  isSubscribedTo(): boolean {
+    return false;
+  }
+
+  tombstones(): ModernRecord[] {
+    const ofMembers = [...this.members.keys()].flatMap((id) => memberTombstones(this.groupId, id));
+    return [...ofMembers, ...groupTombstones(this.groupId)];
+  }
+}
+
+/** The names of the topics of all members. */
+export function topicNamesOf(members: Iterable<ShareMember>): Set<string> {
+  const names = new Set<string>();
+  for (const { subscription } of members) for (const name of subscription.subscribedTopicNames) names.add(name);
+  return names;
+}

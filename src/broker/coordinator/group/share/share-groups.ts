@@ -1,0 +1,190 @@
+/**
+ * The share groups of a group coordinator. Changes of their state take three steps: a record announces the change, the share
+ * coordinators make it, and a record confirms it. Methods reject with a `KafkaError` if the whole request fails.
+ */
+
+import { type KafkaError, toKafkaError } from '../../../../../protocol/errors.ts';
+import type { Logger } from '../../../../common/platform/logging/logger.ts';
+import type { MetadataImage } from '../../../metadata/image/image.ts';
+import { rethrowForHeartbeat } from '../../runtime/errors.ts';
+import type { Offset } from '../../runtime/timeline.ts';
+import type { Persister, StateSummary } from '../../share/persister.ts';
+import type { Assignment } from '../assignors/assignor.ts';
+import type { HeartbeatAnswer } from '../consumer/request.ts';
+import { deleteGroup } from '../delete-groups.ts';
+import type { GroupState, GroupWrite } from '../group-state.ts';
+import { type DescribedShareGroup, describeShareGroup } from './describe.ts';
+import { checkShareHeartbeat, type ShareClient, type ShareHeartbeat, shareHeartbeat } from './heartbeat.ts';
+import {
+  beginAlteration,
+  beginDeletion,
+  beginInitialization,
+  endDeletion,
+  endInitialization,
+  type Initialization,
+  type StartOffsets,
+} from './state-changes.ts';
+
+export interface ShareGroupsOptions {
+  /** Resolves when the operation's records are committed. */
+  write<T>(groupId: string, name: string, operation: (state: GroupState) => GroupWrite<T>, payer?: string): Promise<T>;
+  read<T>(groupId: string, operation: (state: GroupState, committed: Offset) => T): Promise<T>;
+  readonly persister: Persister;
+  readonly image: () => MetadataImage;
+  readonly logger: Logger;
+}
+
+/** The errors of partitions, by topic id. Has only those that have failed. */
+export type Failures = Map<string, Map<number, KafkaError>>;
+
+export class ShareGroups {
+  readonly #options: ShareGroupsOptions;
+  /** The last change of state that was begun for each group. Each waits for the one before. Never rejects. */
+  readonly #changes = new Map<string, Promise<unknown>>();
+
+  constructor(options: ShareGroupsOptions) {
+    this.#options = options;
+  }
+
+  /** The answer does not wait for the initialization of new partitions. A later one has them. */
+  async heartbeat(request: ShareHeartbeat, client: ShareClient, payer?: string): Promise<HeartbeatAnswer> {
+    checkShareHeartbeat(request);
+    const { groupId } = request;
+    const beat = (state: GroupState) => shareHeartbeat(state, request, client);
+    const outcome = await this.#options.write(groupId, 'share-heartbeat', beat, payer).catch(rethrowForHeartbeat);
+    if (outcome.needsState && !this.#changes.has(groupId))
+      void this.#inTurn(groupId, () => this.#initializeNew(groupId, payer));
+    return outcome.answer;
+  }
+
+  describe(groupId: string): Promise<DescribedShareGroup> {
+    return this.#options.read(groupId, (state, committed) => describeShareGroup(state, groupId, committed));
+  }
+
+  /** The partitions that have state. None if there is no such share group. */
+  initializedPartitions(groupId: string): Promise<Assignment> {
+    return this.#options.read(
+      groupId,
+      (state, committed) =>
+        state.shareGroup(groupId, committed)?.statePartitions.get(committed).initialized ?? new Map(),
+    );
+  }
+
+  /** Lets an empty or new group begin at these offsets of existing partitions. Its records in flight are forgotten. */
+  alterOffsets(groupId: string, startOffsets: StartOffsets, payer?: string): Promise<Failures> {
+    return this.#inTurn(groupId, async () => {
+      const begin = (state: GroupState) => beginAlteration(state, groupId, startOffsets);
+      return this.#initialize(
+        groupId,
+        await this.#options.write(groupId, 'alter-share-offsets', begin, payer),
+        'partition',
+      );
+    });
+  }
+
+  /** Deletes an empty group's state of topics. Resolves with null or an error for each topic that had state. */
+  deleteOffsets(groupId: string, topicIds: readonly string[]): Promise<Map<string, KafkaError | null>> {
+    return this.#inTurn(groupId, async () => {
+      const errors = await this.#deleteState(groupId, topicIds);
+      const done = new Set([...errors.keys()].filter((topicId) => errors.get(topicId) === null));
+      await this.#options.write(groupId, 'share-state-deleted', (state) => endDeletion(state, groupId, done));
+      return errors;
+    });
+  }
+
+  /** Deletes an empty group. It stays if some of its state cannot be deleted, so that the request can be repeated. */
+  delete(groupId: string): Promise<void> {
+    return this.#inTurn(groupId, async () => {
+      for (const error of (await this.#deleteState(groupId, null)).values()) if (error !== null) throw error;
+      await this.#options.write(groupId, 'delete-group', (state) => deleteGroup(state, groupId));
+    });
+  }
+
+  #inTurn<T>(groupId: string, change: () => Promise<T>): Promise<T> {
+    const result = (this.#changes.get(groupId) ?? Promise.resolve()).then(change);
+    const end = (): void => {
+      if (this.#changes.get(groupId) === ended) this.#changes.delete(groupId);
+    };
+    const ended = result.then(end, end);
+    this.#changes.set(groupId, ended);
+    return result;
+  }
+
+  /** Never rejects: a later heartbeat starts another attempt. */
+  async #initializeNew(groupId: string, payer: string | undefined): Promise<void> {
+    const { write, logger } = this.#options;
+    try {
+      const begin = (state: GroupState) => beginInitialization(state, groupId);
+      const initialization = await write(groupId, 'initialize-share-state', begin, payer);
+      const [errors] = (await this.#initialize(groupId, initialization, 'topic')).values();
+      const [err] = errors?.values() ?? [];
+      if (err !== undefined)
+        logger.warn({ err, groupId }, 'a share group waits for partitions whose state cannot be stored');
+    } catch (err) {
+      // The group was deleted, or its coordinator is another broker now.
+      const level = toKafkaError(err).error === 'UNKNOWN_SERVER_ERROR' ? 'error' : 'debug';
+      logger[level]({ err, groupId }, 'the initialization of share partitions was given up');
+    }
+  }
+
+  /**
+   * @param unit what succeeds or fails as a whole. If only some partitions of a new topic counted, the others would later
+   * be taken for added ones
+   */
+  async #initialize(
+    groupId: string,
+    { stateEpoch, startOffsets, attempted }: Initialization,
+    unit: 'topic' | 'partition',
+  ): Promise<Failures> {
+    const { persister, write } = this.#options;
+    const failures: Failures = new Map();
+    const done = new Map<string, number[]>();
+    const topics = Array.from(startOffsets, async ([topicId, offsets]) => {
+      const errors = await errorsOf(offsets.keys(), async (partition) => {
+        const [key, startOffset] = [{ groupId, topicId, partition }, offsets.get(partition)!];
+        // Leaders do not check assignments, so members may have read the partition since then (ADR 0053).
+        if (attempted?.has(topicId) && isBeyond(await persister.readSummary(key), startOffset)) return;
+        await persister.initialize(key, stateEpoch, startOffset);
+      });
+      const succeeded = [...offsets.keys()].filter((partition) => !errors.has(partition));
+      if (errors.size > 0) failures.set(topicId, errors);
+      if (succeeded.length > 0 && (unit === 'partition' || errors.size === 0)) done.set(topicId, succeeded);
+    });
+    await Promise.all(topics);
+    await write(groupId, 'share-state-initialized', (state) =>
+      endInitialization(state, groupId, done, failures.size > 0),
+    );
+    return failures;
+  }
+
+  async #deleteState(groupId: string, topicIds: readonly string[] | null): Promise<Map<string, KafkaError | null>> {
+    const { persister, write, image } = this.#options;
+    const known = await write(groupId, 'delete-share-state', (state) => beginDeletion(state, groupId, topicIds));
+    const topics = Array.from(known, async (topicId): Promise<[string, KafkaError | null]> => {
+      const partitions = image().topicsById.get(topicId)?.partitions.keys() ?? [];
+      const [error = null] = (
+        await errorsOf(partitions, (partition) => persister.delete({ groupId, topicId, partition }))
+      ).values();
+      // The state of a deleted topic goes with it.
+      return [topicId, image().topicsById.has(topicId) ? error : null];
+    });
+    return new Map(await Promise.all(topics));
+  }
+}
+
+function isBeyond({ startOffset, deliveryCompleteCount }: StateSummary, firstOffset: number): boolean {
+  return startOffset > firstOffset || deliveryCompleteCount > 0;
+}
+
+async function errorsOf(
+  partitions: Iterable<number>,
+  call: (partition: number) => Promise<void>,
+): Promise<Map<number, KafkaError>> {
+  const errors = new Map<number, KafkaError>();
+  await Promise.all(
+    Array.from(partitions, (partition) =>
+      call(partition).catch((failure: unknown) => errors.set(partition, toKafkaError(failure))),
+    ),
+  );
+  return errors;
+}

@@ -1,0 +1,156 @@
+/** The group's decisions before and after it asks the share coordinators to initialize or delete state. */
+
+import { KafkaError } from '../../../../../protocol/errors.ts';
+import type { Demand } from '../../runtime/state-budget.ts';
+import { UNINITIALIZED } from '../../share/persister.ts';
+import type { Assignment } from '../assignors/assignor.ts';
+import { SHARE_PARTITION_BYTES } from '../group-records.ts';
+import type { GroupState, GroupWrite } from '../group-state.ts';
+import type { ModernRecord } from '../modern/modern-records.ts';
+import { existingOrNewShareGroup, existingShareGroup } from './find-group.ts';
+import { type ShareGroup, topicNamesOf } from './share-group.ts';
+import { epochRecord } from './share-group-records.ts';
+import {
+  difference,
+  endDeleting,
+  endInitializing,
+  type StatePartitions,
+  startDeleting,
+  startInitializing,
+  statePartitionsRecord,
+  topicsWithState,
+} from './state-partitions.ts';
+
+/** Start offsets by partition, by topic id. */
+export type StartOffsets = ReadonlyMap<string, ReadonlyMap<number, number>>;
+
+export interface Initialization {
+  /** The group's epoch. It rises when the last member leaves, so it fences the leaders that served the members. */
+  readonly stateEpoch: number;
+  readonly startOffsets: StartOffsets;
+  /** The ids of topics for which an earlier attempt may have made state. */
+  readonly attempted?: ReadonlySet<string>;
+}
+
+/** The pause after a failed initialization. */
+const RETRY_MS = 1000;
+
+const retryTimer = (groupId: string): string => `initialize-${groupId}`;
+
+/** Whether some partitions of these topics have no state, and an attempt to initialize them is due. */
+export function lacksState(state: GroupState, group: ShareGroup, topicNames: readonly string[]): boolean {
+  const { topicsByName } = state.image();
+  const { initialized } = group.statePartitions.get();
+  const isLacking = topicNames.some((name) => {
+    const topic = topicsByName.get(name);
+    return topic !== undefined && topic.partitions.size > (initialized.get(topic.id)?.length ?? 0);
+  });
+  return isLacking && !state.timers.has(retryTimer(group.groupId));
+}
+
+/** Announces the partitions of the members' topics that have no state. */
+export function beginInitialization(state: GroupState, groupId: string): GroupWrite<Initialization> {
+  const group = existingShareGroup(state, groupId);
+  const before = group.statePartitions.get();
+  const { topicsByName } = state.image();
+  const topics = [...topicNamesOf(group.members.values())].flatMap((name) => topicsByName.get(name) ?? []);
+  const missing = difference(
+    new Map(topics.map(({ id, partitions }) => [id, [...partitions.keys()]])),
+    before.initialized,
+  );
+  checkBudget(state, missing, 'growth');
+  const startOffsets = new Map<string, ReadonlyMap<number, number>>();
+  for (const [topicId, partitions] of missing) {
+    // Partitions that were added to a topic of the group are read from their beginning, so that no record is missed.
+    const startOffset = before.initialized.has(topicId) ? 0 : UNINITIALIZED;
+    startOffsets.set(topicId, new Map(partitions.map((partition) => [partition, startOffset])));
+  }
+  const { epoch, metadataHash } = group.epochs();
+  // A request of an earlier attempt may still be under way. With the same epoch, it would undo what members do meanwhile.
+  const isRepeated = [...missing.keys()].some((id) => before.initializing.has(id) || before.deleting.has(id));
+  const stateEpoch = isRepeated ? epoch + 1 : epoch;
+  const records = missing.size === 0 ? [] : changed(state, group, startInitializing(before, missing));
+  if (isRepeated) records.push(epochRecord(groupId, { epoch: stateEpoch, metadataHash }));
+  return { records, response: { stateEpoch, startOffsets, attempted: new Set(before.initializing.keys()) } };
+}
+
+/**
+ * Announces new start offsets. Creates the group if it does not exist.
+ * @throws GROUP_ID_NOT_FOUND, NON_EMPTY_GROUP
+ */
+export function beginAlteration(
+  state: GroupState,
+  groupId: string,
+  startOffsets: StartOffsets,
+): GroupWrite<Initialization> {
+  const group = existingOrNewShareGroup(state, groupId);
+  checkEmpty(group);
+  const partitions = new Map(Array.from(startOffsets, ([topicId, offsets]) => [topicId, [...offsets.keys()]]));
+  checkBudget(state, difference(partitions, group.statePartitions.get().initialized), 'new');
+  const after = startInitializing(group.statePartitions.get(), partitions);
+  return {
+    records: partitions.size === 0 ? [] : changed(state, group, after),
+    response: { stateEpoch: group.epochs().epoch, startOffsets },
+  };
+}
+
+/** Members get the partitions in `done` with their next heartbeats. */
+export function endInitialization(
+  state: GroupState,
+  groupId: string,
+  done: Assignment,
+  hasFailed: boolean,
+): GroupWrite<void> {
+  if (hasFailed) state.timers.schedule(retryTimer(groupId), RETRY_MS, () => ({ records: [], response: undefined }));
+  if (done.size === 0) return { records: [], response: undefined };
+  const group = existingShareGroup(state, groupId);
+  return { records: changed(state, group, endInitializing(group.statePartitions.get(), done)), response: undefined };
+}
+
+/**
+ * Announces the deletion of the state of topics; null means all. Returns the ids of those that may have state.
+ * @throws GROUP_ID_NOT_FOUND, NON_EMPTY_GROUP
+ */
+export function beginDeletion(
+  state: GroupState,
+  groupId: string,
+  topicIds: readonly string[] | null,
+): GroupWrite<Set<string>> {
+  const group = existingShareGroup(state, groupId);
+  checkEmpty(group);
+  const before = group.statePartitions.get();
+  const known = topicsWithState(before);
+  const response = topicIds === null ? known : new Set(topicIds.filter((topicId) => known.has(topicId)));
+  return { records: response.size === 0 ? [] : changed(state, group, startDeleting(before, response)), response };
+}
+
+export function endDeletion(state: GroupState, groupId: string, done: ReadonlySet<string>): GroupWrite<void> {
+  const group = existingShareGroup(state, groupId);
+  const records = done.size === 0 ? [] : changed(state, group, endDeleting(group.statePartitions.get(), done));
+  return { records, response: undefined };
+}
+
+/** The records with which all share groups forget topics that no longer exist. */
+export function forgetDeletedTopics(state: GroupState): ModernRecord[] {
+  const { topicsById } = state.image();
+  return [...state.groups.values()].flatMap((group) => {
+    if (group.type !== 'share') return [];
+    const partitions = group.statePartitions.get();
+    return [...topicsWithState(partitions)].every((id) => topicsById.has(id)) ? [] : changed(state, group, partitions);
+  });
+}
+
+function changed(state: GroupState, { groupId }: ShareGroup, partitions: StatePartitions): ModernRecord[] {
+  return [statePartitionsRecord(groupId, partitions, state.image())];
+}
+
+/** Share coordinators are called only by brokers, so their state is charged here, where the client is known. */
+function checkBudget({ ledger }: GroupState, added: Assignment, demand: Demand): void {
+  let bytes = 0;
+  for (const { length } of added.values()) bytes += length * SHARE_PARTITION_BYTES;
+  ledger.check(bytes, demand, 'POLICY_VIOLATION');
+}
+
+function checkEmpty(group: ShareGroup): void {
+  if (!group.isEmpty()) throw new KafkaError('NON_EMPTY_GROUP', 'The group is not empty.');
+}

@@ -1,0 +1,88 @@
+/** Compares a topology with the topics of the cluster: which tasks it has, or why it cannot run yet. Kafka's `InternalTopicManager`. */
+import { inHashMapOrder } from '../../../../common/collections/java-hash.ts';
+import { type ExistingCount, IncorrectPartitions, internalPartitionCounts, largest } from './partition-counts.ts';
+import { type Status, status } from './status.ts';
+import {
+  bySubtopologyId,
+  type InternalTopic,
+  inputsOf,
+  internalTopicsOf,
+  invalidTopology,
+  type Subtopology,
+  type Topology,
+} from './topology.ts';
+
+/**
+ * The most tasks of a group. A small topology can ask for billions. The record of a member takes 8 bytes for each, and must fit
+ * into a batch of 1 MiB.
+ */
+export const MAX_TASKS = 100_000;
+/** How many topics a status names. */
+const MAX_NAMED = 3;
+
+/** Its internal topics have their numbers of partitions. */
+export interface ConfiguredSubtopology extends Subtopology {
+  readonly numTasks: number;
+}
+
+export interface ConfiguredTopology {
+  /** Why the topology cannot run; null if it can. */
+  readonly problem: Status | null;
+  /** By id, in ascending order. Empty if there is a problem. */
+  readonly subtopologies: ReadonlyMap<string, ConfiguredSubtopology>;
+  /** The internal topics that have to be created, with their numbers of partitions. */
+  readonly missingTopics: readonly InternalTopic[];
+}
+
+/** @throws STREAMS_INVALID_TOPOLOGY if no change of topics can help */
+export function configureTopology(topology: Topology, existing: ExistingCount): ConfiguredTopology {
+  const sources = new Set(topology.subtopologies.flatMap(({ sourceTopics }) => sourceTopics));
+  const missing = [...sources].filter((topic) => existing(topic) === undefined).sort();
+  if (missing.length > 0)
+    return notReady(status('MISSING_SOURCE_TOPICS', `Source topics ${named(missing)} are missing.`));
+  try {
+    return withInternalTopics(topology, existing);
+  } catch (failure) {
+    if (!(failure instanceof IncorrectPartitions)) throw failure;
+    return notReady(status('INCORRECTLY_PARTITIONED_TOPICS', failure.message));
+  }
+}
+
+function withInternalTopics(topology: Topology, existing: ExistingCount): ConfiguredTopology {
+  const counts = internalPartitionCounts(topology, existing);
+  const counted = (topic: InternalTopic) => ({ ...topic, partitions: topic.partitions || counts.get(topic.name)! });
+  const subtopologies = topology.subtopologies.toSorted(bySubtopologyId).map(
+    (subtopology): ConfiguredSubtopology => ({
+      ...subtopology,
+      repartitionSourceTopics: subtopology.repartitionSourceTopics.map(counted),
+      stateChangelogTopics: subtopology.stateChangelogTopics.map(counted),
+      numTasks: largest(inputsOf(subtopology).map((topic) => existing(topic) ?? counts.get(topic)))!,
+    }),
+  );
+  const wanted = new Map(subtopologies.flatMap(internalTopicsOf).map((topic) => [topic.name, topic]));
+  const missingTopics = inHashMapOrder([...wanted.values()], ({ name }) => name).filter(({ name, partitions }) => {
+    const found = existing(name);
+    if (found === undefined || found === partitions) return found === undefined;
+    throw new IncorrectPartitions(
+      `Existing topic ${name} has different number of partitions: expected ${partitions}, found ${found}`,
+    );
+  });
+  if (missingTopics.length > 0) {
+    const detail = `Internal topics are missing: ${named(missingTopics.map(({ name }) => name))}`;
+    return notReady(status('MISSING_INTERNAL_TOPICS', detail), missingTopics);
+  }
+  if (subtopologies.reduce((sum, { numTasks }) => sum + numTasks, 0) > MAX_TASKS) {
+    throw invalidTopology(`The topology has more than ${MAX_TASKS} tasks. Divide the application.`);
+  }
+  const byId = new Map(subtopologies.map((subtopology) => [subtopology.subtopologyId, subtopology]));
+  return { problem: null, subtopologies: byId, missingTopics };
+}
+
+function notReady(problem: Status, missingTopics: readonly InternalTopic[] = []): ConfiguredTopology {
+  return { problem, subtopologies: new Map(), missingTopics };
+}
+
+function named(topics: readonly string[]): string {
+  const more = topics.length > MAX_NAMED ? ` and ${topics.length - MAX_NAMED} additional topics` : '';
+  return topics.slice(0, MAX_NAMED).join(', ') + more;
+}

@@ -1,0 +1,184 @@
+/** StreamsGroupHeartbeat: members join and leave, report their tasks, and learn their assignment and the state of the group. */
+
+import { isDeepStrictEqual } from 'node:util';
+import { KafkaError } from '../../../../../protocol/errors.ts';
+import { heapBytes } from '../../../../common/collections/heap-bytes.ts';
+import type { GroupRecord } from '../group-records.ts';
+import type { GroupState, GroupWrite } from '../group-state.ts';
+import {
+  AWAY_EPOCH,
+  areSamePartitions,
+  type CurrentAssignment,
+  JOINING_EPOCH,
+  LEAVING_EPOCH,
+  MemberState,
+} from '../modern/current-assignment.ts';
+import type { MemberPhase } from '../modern/heartbeat-pace.ts';
+import { checkBudget, checkSize, senderOf } from '../modern/members.ts';
+import type { ModernRecord } from '../modern/modern-records.ts';
+import { nextMembers } from '../modern/targets.ts';
+import { checkedTopology, topologyOf } from './check-topology.ts';
+import { leaveGroup, streamsSessions } from './leave.ts';
+import { progress, type Turn, updatedDetails } from './progress.ts';
+import {
+  checkHeartbeat,
+  checkReportedTasks,
+  countOffsets,
+  type StreamsClient,
+  type StreamsHeartbeat,
+  type StreamsOutcome,
+  updatedOffsets,
+} from './request.ts';
+import { isStatus, type Status, status } from './status.ts';
+import { StreamsGroup, type StreamsMember } from './streams-group.ts';
+import { listedOwned, reportedTasks } from './tasks.ts';
+
+/** The memory of a task offset that is the only one of its subtopology. */
+const TASK_OFFSET_BYTES = 350;
+
+/**
+ * @throws the errors of `checkHeartbeat` and `senderOf`, GROUP_ID_NOT_FOUND, GROUP_MAX_SIZE_REACHED
+ */
+export function streamsHeartbeat(
+  state: GroupState,
+  request: StreamsHeartbeat,
+  client: StreamsClient,
+): GroupWrite<StreamsOutcome> {
+  checkHeartbeat(request);
+  const { groupId, memberId, memberEpoch } = request;
+  if (memberEpoch === LEAVING_EPOCH || memberEpoch === AWAY_EPOCH) return leaveGroup(state, request);
+  const { group, records: ofType } = groupFor(state, request);
+  const records: ModernRecord[] = [];
+  const turn = turnOf(state, group, request, client, records);
+  const { epoch, member, delay } = progress(state, group, turn, records);
+  streamsSessions.start(state, groupId, memberId, member.subscription);
+  if (request.shutdownApplication) group.shutdownRequestedBy ??= memberId;
+
+  const { config } = state;
+  const { problem, missingTopics } = turn.topology;
+  const longestIntervalMs = config.groupNumber(groupId, 'streams.heartbeat.interval.ms');
+  const phase = problem === null ? phaseOf(member.current, epoch, delay) : 'initializing';
+  // Kafka Streams waits two intervals for missing source topics, and then stops (ADR 0047).
+  const needsAdministrator = problem !== null && !isStatus(problem, 'MISSING_INTERNAL_TOPICS');
+  const hasNewTasks = !areSamePartitions(turn.sender.member.current.assigned, member.current.assigned);
+  const isAcknowledged = group.acknowledge(memberId, turn.reported, member.current);
+  // Members report their tasks when they join, and after a lost answer. Kafka does not repeat the tasks then (ADR 0047).
+  const areTasksSent = hasNewTasks || turn.reported !== null || !isAcknowledged;
+  const answer = {
+    memberId,
+    memberEpoch: member.current.epoch,
+    heartbeatIntervalMs: needsAdministrator ? longestIntervalMs : roundInterval(state, phase, longestIntervalMs),
+    taskOffsetIntervalMs: config.groupNumber(groupId, 'streams.task.offset.interval.ms'),
+    acceptableRecoveryLag: config.groupNumber(groupId, 'streams.acceptable.recovery.lag'),
+    status: statusesOf(state, group, turn, delay, client),
+    ...(areTasksSent ? listedOwned(member.current.assigned) : null),
+    ...endpointsFor(state, group, turn, { member, hasNewTasks }, request.endpointInformationEpoch),
+  };
+  return { records: [...ofType, ...records], response: { answer, missingTopics, longestIntervalMs } };
+}
+
+function phaseOf(current: CurrentAssignment, epoch: number, delay: Status | null): MemberPhase {
+  if (current.state !== MemberState.STABLE) return 'reconciling';
+  return current.epoch === epoch || delay !== null ? 'stable' : 'initializing';
+}
+
+/** Kafka Streams logs each change of the interval, so it is rounded down to a few values. */
+function roundInterval({ pace }: GroupState, phase: MemberPhase, longestMs: number): number {
+  const intervalMs = pace.next(phase, longestMs);
+  const stepMs = phase === 'initializing' ? 100 : 500;
+  return intervalMs === longestMs ? longestMs : intervalMs - (intervalMs % stepMs);
+}
+
+/** The group. The first member creates it, or changes the type of an empty classic group. */
+function groupFor(
+  state: GroupState,
+  { groupId, memberEpoch }: StreamsHeartbeat,
+): { readonly group: StreamsGroup; readonly records: readonly GroupRecord[] } {
+  const group = state.group(groupId);
+  if (group instanceof StreamsGroup) return { group, records: [] };
+  const isFree = group === undefined || (group.type === 'classic' && group.isEmpty());
+  if (isFree && memberEpoch === JOINING_EPOCH) {
+    return { group: new StreamsGroup(groupId, state.registry), records: group?.tombstones() ?? [] };
+  }
+  if (group !== undefined) throw state.notFound(groupId, 'streams');
+  throw new KafkaError('GROUP_ID_NOT_FOUND', `Streams group ${groupId} not found.`);
+}
+
+/** Checks the heartbeat against the group, and keeps its task offsets. */
+function turnOf(
+  state: GroupState,
+  group: StreamsGroup,
+  request: StreamsHeartbeat,
+  client: StreamsClient,
+  records: ModernRecord[],
+): Turn {
+  const reported = reportedTasks(request);
+  const sender = senderOf(group, request, reported, records);
+  checkSize(group, sender, state.config.streamsMaxSize);
+  const details = updatedDetails(sender.member.subscription, request, client);
+  checkBudget(state.ledger, group, sender, details, group.topology() === null ? 2 * heapBytes(request.topology) : 0);
+  const topology = checkedTopology(state, group, topologyOf(group, request.topology, records));
+  checkReportedTasks(request, topology);
+  keepTaskOffsets(state, group, request);
+  return { sender, details, topology, reported };
+}
+
+/** Task offsets are only hints for the assignor. Beyond the client's budget they are ignored, and the heartbeat succeeds. */
+function keepTaskOffsets(state: GroupState, group: StreamsGroup, request: StreamsHeartbeat): void {
+  const old = group.taskOffsets.get(request.memberId);
+  const fits = (bytes: number) => state.ledger.admits(bytes - (old?.charge?.bytes ?? 0), 'new');
+  // Indexing them takes long and creates much garbage, so the budget is checked first.
+  if (!fits(countOffsets(request) * TASK_OFFSET_BYTES)) return;
+  const offsets = updatedOffsets(old, request);
+  if (offsets === undefined || offsets === old) return;
+  const bytes = heapBytes(offsets);
+  if (!fits(bytes)) return;
+  old?.charge?.release();
+  // The object of a new group is replaced when its first records are replayed.
+  const isRetained = state.streamsGroup(group.groupId) === group;
+  group.taskOffsets.set(request.memberId, isRetained ? { ...offsets, charge: state.ledger.charge(bytes) } : offsets);
+}
+
+function statusesOf(
+  { config }: GroupState,
+  { groupId, shutdownRequestedBy }: StreamsGroup,
+  { details: { topologyEpoch, clientTags }, topology: { topology, problem } }: Turn,
+  delay: Status | null,
+  { knowsMissingTags }: StreamsClient,
+): Status[] {
+  const statuses: Status[] = [];
+  if (topologyEpoch < topology.epoch) {
+    const detail = `The member's topology epoch ${topologyEpoch} is behind the group's topology epoch ${topology.epoch}.`;
+    statuses.push(status('STALE_TOPOLOGY', detail));
+  }
+  if (delay !== null) statuses.push(delay);
+  if (problem !== null) statuses.push(problem);
+  if (shutdownRequestedBy !== null) {
+    const detail = `Streams group member ${shutdownRequestedBy} encountered a fatal error and requested a shutdown for the entire application.`;
+    statuses.push(status('SHUTDOWN_APPLICATION', detail));
+  }
+  const missing = config.rackAwareTags(groupId).filter((tag) => !clientTags.some(({ key }) => key === tag));
+  if (knowsMissingTags && missing.length > 0) {
+    const detail = `Missing required client tags for rack-aware standby assignment: [${missing.join(', ')}]. Configure them via 'client.tag.<tagKey>' in your Streams config.`;
+    statuses.push(status('MISSING_CLIENT_TAGS', detail));
+  }
+  return statuses;
+}
+
+/** The endpoints of all members, unless the member knows them already. */
+function endpointsFor(
+  state: GroupState,
+  group: StreamsGroup,
+  { sender, topology: { endpoints } }: Turn,
+  { member, hasNewTasks }: { readonly member: StreamsMember; readonly hasNewTasks: boolean },
+  knownEpoch: number,
+) {
+  const { userEndpoint } = member.subscription;
+  const isMoved = !isDeepStrictEqual(sender.member.subscription.userEndpoint, userEndpoint);
+  if (isMoved || (hasNewTasks && userEndpoint !== null)) group.endpointsEpoch++;
+  // The records of the first heartbeat create another object for the group, which starts at 0.
+  const endpointInformationEpoch = state.streamsGroup(group.groupId) === group ? group.endpointsEpoch : 0;
+  if (group.endpointsEpoch === knownEpoch) return { endpointInformationEpoch };
+  const members = nextMembers({ group, member, replacedId: sender.replaced?.memberId ?? null }).values();
+  return { endpointInformationEpoch, partitionsByUserEndpoint: endpoints.of(members) };
+}

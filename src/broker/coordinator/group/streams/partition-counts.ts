@@ -1,0 +1,111 @@
+/**
+ * Decides how many partitions the internal topics of a topology have. An application may move between Samsa and Apache Kafka with
+ * its topics, so the results must be the same, also where they depend on the order of a Java `HashMap`. Kafka's `RepartitionTopics`,
+ * `CopartitionedTopicsEnforcer` and `ChangelogTopics`.
+ */
+import { inHashMapOrder } from '../../../../common/collections/java-hash.ts';
+import { inputsOf, invalidTopology, type Subtopology, type Topology } from './topology.ts';
+
+/** The most passes over a topology. Each decides at least one more link of every chain of repartition topics. */
+const MAX_PASSES = 200;
+
+/** The number of partitions of a topic; undefined if it does not exist. */
+export type ExistingCount = (topic: string) => number | undefined;
+
+/** Topics that must have the same number of partitions do not. An administrator can correct that. */
+export class IncorrectPartitions extends Error {}
+
+/**
+ * The wanted number of partitions of each internal topic. All source topics must exist.
+ * @throws IncorrectPartitions, STREAMS_INVALID_TOPOLOGY
+ */
+export function internalPartitionCounts(topology: Topology, existing: ExistingCount): ReadonlyMap<string, number> {
+  const subtopologies = inHashMapOrder(topology.subtopologies, ({ subtopologyId }) => subtopologyId);
+  const counts = repartitionCounts(subtopologies, existing);
+  const countOf = (topic: string): number => existing(topic) ?? counts.get(topic)!;
+  const repartitions = subtopologies.flatMap(({ repartitionSourceTopics }) => repartitionSourceTopics);
+  const kinds = {
+    all: new Set(repartitions.map(({ name }) => name)),
+    fixed: new Set(repartitions.filter(({ partitions }) => partitions !== 0).map(({ name }) => name)),
+  };
+  const fixedCounts = [...new Set(Array.from(kinds.fixed, countOf))];
+  for (const topics of subtopologies.flatMap(copartitionGroupsOf)) {
+    const internal = topics.filter((topic) => kinds.all.has(topic));
+    const count = commonCount(topics, { all: kinds.all, fixedCounts }, countOf);
+    for (const topic of internal) {
+      if (kinds.fixed.has(topic) && countOf(topic) !== count) {
+        throw new IncorrectPartitions(
+          `Number of partitions [${countOf(topic)}] of repartition topic [${topic}] doesn't match number of partitions [${count}] of the source topic.`,
+        );
+      }
+      counts.set(topic, count);
+    }
+  }
+  const changelogs = subtopologies.flatMap((subtopology) => {
+    const count = largest(inputsOf(subtopology).map(countOf));
+    if (count === undefined)
+      throw invalidTopology(`No source topics found for subtopology ${subtopology.subtopologyId}`);
+    return subtopology.stateChangelogTopics.map(({ name }): [string, number] => [name, count]);
+  });
+  return new Map([...counts, ...changelogs]);
+}
+
+/** Unless its number is fixed, a repartition topic has as many partitions as the largest known input of its writer. */
+function repartitionCounts(subtopologies: readonly Subtopology[], existing: ExistingCount): Map<string, number> {
+  const sources = subtopologies.flatMap(({ repartitionSourceTopics }) => repartitionSourceTopics);
+  const counts = new Map<string, number>();
+  for (const { name, partitions } of sources) if (partitions !== 0) counts.set(name, partitions);
+  const isOpen = ({ repartitionSinkTopics }: Subtopology) => repartitionSinkTopics.some((name) => !counts.has(name));
+  let numPasses = 0;
+  for (let open = subtopologies.filter(isOpen); open.length > 0; open = open.filter(isOpen)) {
+    if (++numPasses > MAX_PASSES)
+      throw undecided(`, because there is a chain of more than ${MAX_PASSES} repartition topics.`);
+    const numKnown = counts.size;
+    for (const { sourceTopics, repartitionSourceTopics, repartitionSinkTopics } of open) {
+      const count = largest([
+        ...sourceTopics.map(existing),
+        ...repartitionSourceTopics.map(({ name }) => counts.get(name)),
+      ]);
+      if (count === undefined) continue;
+      for (const name of repartitionSinkTopics) if (!counts.has(name)) counts.set(name, count);
+    }
+    if (counts.size === numKnown) throw undecided('. There may be loops in the topology that cannot be resolved.');
+  }
+  if (sources.every(({ name }) => counts.has(name))) return counts;
+  throw undecided(', because a repartition source topic is never used as a sink topic.');
+}
+
+function undecided(reason: string): Error {
+  return invalidTopology(`Failed to compute number of partitions for all repartition topics${reason}`);
+}
+
+/** The topics of each join. Records with the same key must be in the same partition of all of them. */
+function copartitionGroupsOf({ copartitionGroups, sourceTopics, repartitionSourceTopics }: Subtopology): string[][] {
+  return copartitionGroups
+    .map((group) => [
+      ...group.sourceTopics.map((index) => sourceTopics[index]!),
+      ...group.repartitionSourceTopics.map((index) => repartitionSourceTopics[index]!.name),
+    ])
+    .filter((topics) => topics.length > 0);
+}
+
+/** The user's topics decide. Without any, the fixed repartition topics of the whole topology do, or else the largest topic. */
+function commonCount(
+  topics: readonly string[],
+  repartitions: { readonly all: ReadonlySet<string>; readonly fixedCounts: readonly number[] },
+  countOf: (topic: string) => number,
+): number {
+  const external = topics.filter((topic) => !repartitions.all.has(topic));
+  const deciding = external.length > 0 ? external.map(countOf) : repartitions.fixedCounts;
+  if (deciding.every((count) => count === deciding[0])) return deciding[0] ?? largest(topics.map(countOf))!;
+  const named = [...new Set(external.length > 0 ? external : topics)].sort();
+  const list = named.map((topic) => `${topic}=${countOf(topic)}`).join(', ');
+  throw new IncorrectPartitions(`Following topics do not have the same number of partitions: [{${list}}]`);
+}
+
+/** Undefined if no count is known. */
+export function largest(counts: readonly (number | undefined)[]): number | undefined {
+  let most: number | undefined;
+  for (const count of counts) if (count !== undefined && count > (most ?? 0)) most = count;
+  return most;
+}

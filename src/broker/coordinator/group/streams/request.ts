@@ -1,0 +1,119 @@
+/** StreamsGroupHeartbeat: the request with its client, and the checks of its fields. */
+import type {
+  streamsGroupHeartbeatRequest,
+  streamsGroupHeartbeatResponse,
+} from '../../../../../protocol/schema/88-streams-group-heartbeat.ts';
+import type { Decoded, Encodable } from '../../../../../protocol/schema/table.ts';
+import { AWAY_EPOCH, JOINING_EPOCH } from '../modern/current-assignment.ts';
+import { checkNotEmpty, invalidRequest } from '../modern/members.ts';
+import { type ConfiguredTopology, MAX_TASKS } from './configured-topology.ts';
+import type { Status } from './status.ts';
+import type { MemberOffsets, TaskOffsets } from './streams-group.ts';
+import { ROLES } from './tasks.ts';
+import { checkTopology, type InternalTopic } from './topology.ts';
+
+export type StreamsHeartbeat = Decoded<typeof streamsGroupHeartbeatRequest>;
+
+export interface StreamsClient {
+  readonly clientId: string;
+  /** In Kafka's form: "/127.0.0.1". */
+  readonly clientHost: string;
+  /** Whether the client knows the status MISSING_CLIENT_TAGS (from version 1 on). */
+  readonly knowsMissingTags: boolean;
+}
+
+export type StreamsAnswer = Omit<Encodable<typeof streamsGroupHeartbeatResponse>, 'status'> & {
+  readonly memberEpoch: number;
+  /** 0 for members that have left. */
+  readonly heartbeatIntervalMs: number;
+  readonly status: readonly Status[];
+};
+
+export interface StreamsOutcome {
+  readonly answer: StreamsAnswer;
+  /** The internal topics that the caller should create for the client. */
+  readonly missingTopics: readonly InternalTopic[];
+  /** The group's `streams.heartbeat.interval.ms`. */
+  readonly longestIntervalMs: number;
+}
+
+/** @throws INVALID_REQUEST, STREAMS_INVALID_TOPOLOGY */
+export function checkHeartbeat(request: StreamsHeartbeat): void {
+  const { groupId, memberId, memberEpoch, instanceId, rackId, topology } = request;
+  if (topology?.subtopologies.some(({ sourceTopicRegex }) => sourceTopicRegex.length > 0)) {
+    throw invalidRequest('Regular expressions for source topics are not supported yet.');
+  }
+  checkNotEmpty('MemberId', memberId);
+  checkNotEmpty('GroupId', groupId);
+  checkNotEmpty('InstanceId', instanceId);
+  checkNotEmpty('RackId', rackId);
+  if (memberEpoch === JOINING_EPOCH) checkJoining(request);
+  else if (memberEpoch === AWAY_EPOCH && instanceId === null) throw invalidRequest("InstanceId can't be null.");
+  else if (memberEpoch < AWAY_EPOCH) {
+    throw invalidRequest(`MemberEpoch is ${memberEpoch}, but must be greater than or equal to -2.`);
+  }
+  if (ROLES.some((role) => (request[role] === null) !== (request.activeTasks === null))) {
+    throw invalidRequest('If one task-type is non-null, all must be non-null.');
+  }
+  if (memberEpoch !== JOINING_EPOCH && topology !== null) {
+    throw invalidRequest('Topology can only be provided when (re-)joining.');
+  }
+}
+
+function checkJoining(request: StreamsHeartbeat): void {
+  if (request.rebalanceTimeoutMs === -1) throw invalidRequest('RebalanceTimeoutMs must be provided in first request.');
+  for (const role of ROLES) {
+    if (request[role]?.length === 0) continue;
+    throw invalidRequest(`${role[0]!.toUpperCase()}${role.slice(1)} must be empty when (re-)joining.`);
+  }
+  if (request.topology === null) throw invalidRequest('Topology must be non-null when (re-)joining.');
+  checkTopology(request.topology);
+}
+
+/** @throws INVALID_REQUEST if the member reports tasks that the topology does not have */
+export function checkReportedTasks(request: StreamsHeartbeat, { problem, subtopologies }: ConfiguredTopology): void {
+  if (problem !== null) return;
+  for (const { subtopologyId, partitions } of ROLES.flatMap((role) => request[role] ?? [])) {
+    const numTasks = subtopologies.get(subtopologyId)?.numTasks;
+    if (numTasks === undefined) throw invalidRequest(`Subtopology ${subtopologyId} does not exist in the topology.`);
+    const invalid = partitions.find((partition) => partition < 0 || partition >= numTasks);
+    if (invalid === undefined) continue;
+    throw invalidRequest(
+      `Task ${invalid} for subtopology ${subtopologyId} is invalid. Number of tasks for this subtopology: ${numTasks}`,
+    );
+  }
+}
+
+/** @throws INVALID_REQUEST if there are too many. They are kept in memory, and no record limits their size. */
+export function countOffsets({ taskOffsets, taskEndOffsets }: StreamsHeartbeat): number {
+  const [offsets, endOffsets] = [taskOffsets?.length ?? 0, taskEndOffsets?.length ?? 0];
+  if (Math.max(offsets, endOffsets) > MAX_TASKS) {
+    throw invalidRequest(`Task offsets contain more than ${MAX_TASKS} entries.`);
+  }
+  return offsets + endOffsets;
+}
+
+/**
+ * The member's offsets after the heartbeat. Null in the request means no change.
+ * @throws INVALID_REQUEST
+ */
+export function updatedOffsets(old: MemberOffsets | undefined, request: StreamsHeartbeat): MemberOffsets | undefined {
+  const { taskOffsets, taskEndOffsets } = request;
+  if (taskOffsets === null && taskEndOffsets === null) return old;
+  return { offsets: byTask(taskOffsets, old?.offsets), endOffsets: byTask(taskEndOffsets, old?.endOffsets) };
+}
+
+function byTask(reported: StreamsHeartbeat['taskOffsets'], old: TaskOffsets | undefined): TaskOffsets {
+  if (reported === null) return old ?? new Map();
+  const offsets = new Map<string, Map<number, number>>();
+  for (const { subtopologyId, partition, offset } of reported) {
+    const ofSubtopology = offsets.get(subtopologyId) ?? new Map<number, number>();
+    if (ofSubtopology.has(partition)) {
+      throw invalidRequest(
+        `Task offsets contain a duplicate entry for subtopology ${subtopologyId} and partition ${partition}.`,
+      );
+    }
+    offsets.set(subtopologyId, ofSubtopology.set(partition, offset));
+  }
+  return offsets;
+}

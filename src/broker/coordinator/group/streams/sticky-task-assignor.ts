@@ -1,0 +1,222 @@
+/**
+ * Leaves members their tasks as long as the load stays even. Other tasks go to members that have their state already, or to
+ * those with the fewest tasks. Kafka's `StickyTaskAssignor`, which ignores racks and client tags in 4.4.0.
+ */
+import { Heap } from '../../../../common/collections/heap.ts';
+import { type Member, Process, type Task, taskCount } from './processes.ts';
+import type { StreamsGroupSpec, TaskAssignor, Tasks } from './task-assignor.ts';
+
+export const stickyTaskAssignor: TaskAssignor = {
+  name: 'sticky',
+  *run(group) {
+    if (group.members.size === 0) return new Map();
+    const { tasks, members } = yield* previousState(group);
+    const assignment = new Assignment(tasks, [...members.values()], group.numStandbyReplicas);
+    yield* assignment.assignActiveTasks();
+    yield* assignment.assignStandbyTasks();
+    return new Map(
+      Array.from(members, ([id, { activeTasks, standbyTasks }]) => [
+        id,
+        { activeTasks: bySubtopology(activeTasks), standbyTasks: bySubtopology(standbyTasks) },
+      ]),
+    );
+  },
+};
+
+class Assignment {
+  readonly #tasks: readonly Task[];
+  readonly #numStandbyReplicas: number;
+  readonly #processes: ReadonlySet<Process>;
+  readonly #activeQuota: Quota;
+  /** For active and standby tasks together. */
+  readonly #quota: Quota;
+
+  constructor(tasks: readonly Task[], members: readonly Member[], numStandbyReplicas: number) {
+    this.#tasks = [...tasks].sort(byPartition);
+    this.#numStandbyReplicas = numStandbyReplicas;
+    this.#processes = new Set(members.map(({ process }) => process));
+    const standbyCount = tasks.filter(({ isStateful }) => isStateful).length * numStandbyReplicas;
+    this.#activeQuota = new Quota(tasks.length, members.length);
+    this.#quota = new Quota(tasks.length + standbyCount, members.length);
+  }
+
+  *assignActiveTasks(): Generator<undefined, void> {
+    const moved = yield* this.#assignTo(({ previousActive }) => previousActive, this.#tasks);
+    const left = yield* this.#assignTo(leastLoadedCopy, moved);
+    const processes = new Heap(isLessLoaded, this.#processes);
+    for (const task of left.sort(byId)) {
+      yield;
+      const process = processes.removeFirst()!;
+      this.#countActive(process.addToLeastLoaded(task, 'activeTasks'));
+      processes.add(process);
+    }
+  }
+
+  /** Gives each task to the chosen member unless that has its share already. Returns the other tasks. */
+  *#assignTo(choose: (task: Task) => Member | undefined, tasks: readonly Task[]): Generator<undefined, Task[]> {
+    const left: Task[] = [];
+    for (const task of tasks) {
+      yield;
+      const member = choose(task);
+      if (member !== undefined && taskCount(member) < this.#activeQuota.perMember) {
+        member.process.add(task, member, 'activeTasks');
+        this.#countActive(member);
+      } else left.push(task);
+    }
+    return left;
+  }
+
+  #countActive(member: Member): void {
+    this.#activeQuota.update(taskCount(member));
+    this.#quota.update(taskCount(member));
+  }
+
+  *assignStandbyTasks(): Generator<undefined, void> {
+    const left: { readonly task: Task; readonly missing: number }[] = [];
+    for (const task of this.#tasks.toReversed()) {
+      yield;
+      if (!task.isStateful) continue;
+      for (let missing = this.#numStandbyReplicas; missing > 0; missing--) {
+        const member = this.#previousMember(task);
+        if (member === undefined) {
+          left.push({ task, missing });
+          break;
+        }
+        member.process.add(task, member, 'standbyTasks');
+        this.#quota.update(taskCount(member));
+      }
+    }
+    const processes = new Heap(isLessLoaded, this.#processes);
+    for (const { task, missing } of left.sort((a, b) => byId(b.task, a.task))) {
+      yield;
+      let added = 0;
+      while (added < missing && this.#addStandby(task, processes)) added++;
+    }
+  }
+
+  /** A member with state of the task, whose process has neither the task nor a standby of it, and which has room. */
+  #previousMember(task: Task): Member | undefined {
+    const { previousActive } = task;
+    const isFree = (member: Member | undefined): member is Member =>
+      member !== undefined && !member.process.has(task) && taskCount(member) < this.#quota.perMember;
+    if (isFree(previousActive)) return previousActive;
+    const other = leastLoadedCopy(task);
+    return isFree(other) ? other : undefined;
+  }
+
+  /** Returns false if all processes have the task already. */
+  #addStandby(task: Task, processes: Heap<Process>): boolean {
+    const removed: Process[] = [];
+    let process = processes.removeFirst();
+    for (; process?.has(task); process = processes.removeFirst()) removed.push(process);
+    if (process !== undefined) {
+      this.#quota.update(taskCount(process.addToLeastLoaded(task, 'standbyTasks')));
+      processes.add(process);
+    }
+    for (const full of removed.reverse()) processes.add(full);
+    return process !== undefined;
+  }
+}
+
+/** The number of tasks that each member may have. Once a member has its share, the others divide the rest. */
+class Quota {
+  #tasks: number;
+  #members: number;
+
+  constructor(tasks: number, members: number) {
+    this.#tasks = tasks;
+    this.#members = members;
+  }
+
+  get perMember(): number {
+    return this.#members === 0 ? 0 : Math.ceil(this.#tasks / this.#members);
+  }
+
+  /** @param count the number of tasks of the member that has just got one */
+  update(count: number): void {
+    if (count !== this.perMember) return;
+    this.#members--;
+    this.#tasks -= count;
+  }
+}
+
+interface PreviousState {
+  readonly tasks: readonly Task[];
+  /** By member id. */
+  readonly members: ReadonlyMap<string, Member>;
+}
+
+function* previousState({ members: specs, subtopologies }: StreamsGroupSpec): Generator<undefined, PreviousState> {
+  const tasks = new Map(
+    subtopologies.map(({ id, partitionCount, isStateful }) => [
+      id,
+      Array.from({ length: partitionCount }, (_, partition): Task => {
+        return { subtopologyId: id, partition, isStateful, previousActive: undefined, copies: [] };
+      }),
+    ]),
+  );
+  const taskOf = (subtopologyId: string, partition: number): Task | undefined => tasks.get(subtopologyId)?.[partition];
+  const processes = new Map<string, Process>();
+  const members = new Map<string, Member>();
+  for (const [id, { processId, activeTasks, standbyTasks, taskOffsets }] of specs) {
+    yield;
+    const process = processes.get(processId) ?? new Process();
+    processes.set(processId, process);
+    const member = process.addMember();
+    members.set(id, member);
+    for (const [subtopologyId, partitions] of activeTasks) {
+      for (const partition of partitions) {
+        const task = taskOf(subtopologyId, partition);
+        if (task !== undefined) task.previousActive = member;
+      }
+    }
+    for (const [subtopologyId, partitions] of standbyTasks) {
+      for (const partition of partitions) {
+        const offset = taskOffsets.get(subtopologyId)?.get(partition) ?? 0;
+        taskOf(subtopologyId, partition)?.copies.push({ member, isStandby: true, offset });
+      }
+    }
+    for (const [subtopologyId, offsets] of taskOffsets) {
+      const standbys = new Set(standbyTasks.get(subtopologyId));
+      for (const [partition, offset] of offsets) {
+        if (standbys.has(partition)) continue;
+        taskOf(subtopologyId, partition)?.copies.push({ member, isStandby: false, offset });
+      }
+    }
+  }
+  const all = [...tasks.values()].flat();
+  for (const { copies } of all) copies.sort((a, b) => Number(b.isStandby) - Number(a.isStandby) || b.offset - a.offset);
+  return { tasks: all, members };
+}
+
+/** The first of the least loaded members that have state of the task, and whose process does not have the task yet. */
+function leastLoadedCopy(task: Task): Member | undefined {
+  let least: Member | undefined;
+  for (const { member } of task.copies) {
+    if (member.process.has(task)) continue;
+    if (least === undefined || (isLessLoaded(member.process, least.process) && taskCount(member) < taskCount(least))) {
+      least = member;
+    }
+  }
+  return least;
+}
+
+function bySubtopology(tasks: readonly Task[]): Tasks {
+  const partitions = new Map<string, number[]>();
+  for (const { subtopologyId, partition } of [...tasks].sort(byId)) {
+    const found = partitions.get(subtopologyId);
+    if (found === undefined) partitions.set(subtopologyId, [partition]);
+    else found.push(partition);
+  }
+  return partitions;
+}
+
+const isLessLoaded = (one: Process, other: Process): boolean => one.load < other.load;
+
+function byId(a: Task, b: Task): number {
+  if (a.subtopologyId !== b.subtopologyId) return a.subtopologyId < b.subtopologyId ? -1 : 1;
+  return a.partition - b.partition;
+}
+
+/** So that a member gets the same partitions of several subtopologies. */
+const byPartition = (a: Task, b: Task): number => a.partition - b.partition || byId(a, b);

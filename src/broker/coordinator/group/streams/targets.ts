@@ -1,0 +1,104 @@
+/** Computes the target tasks of a streams group's members. */
+import type { Job } from '../../../../common/platform/workers/executor.ts';
+import type { GroupAssignment } from '../assignors/assignor.ts';
+import type { GroupState } from '../group-state.ts';
+import type { ModernRecord } from '../modern/modern-records.ts';
+import { type Assigning, type NextGroup, type Target, updatedTarget } from '../modern/targets.ts';
+import type { ConfiguredTopology } from './configured-topology.ts';
+import { type Status, status } from './status.ts';
+import { stickyTaskAssignor } from './sticky-task-assignor.ts';
+import type { StreamsGroup, StreamsMember } from './streams-group.ts';
+import type { StreamsGroupSpec, StreamsMemberSpec, Tasks } from './task-assignor.ts';
+import { listedOwned, type Role, type TaskIds, taskKey } from './tasks.ts';
+
+/** The sticky assignor, with results in the form of `tasks.ts`. Other assignors are Java classes, which Samsa cannot load. */
+export const streamsAssignor: Job<StreamsGroupSpec, GroupAssignment> = {
+  name: stickyTaskAssignor.name,
+  *run(spec) {
+    const keyed = (role: Role, tasks: Tasks) =>
+      Array.from(tasks, ([id, partitions]): [string, readonly number[]] => [taskKey(role, id), partitions]);
+    const result = yield* stickyTaskAssignor.run(spec);
+    return new Map(
+      Array.from(result, ([memberId, { activeTasks, standbyTasks }]) => [
+        memberId,
+        new Map([...keyed('activeTasks', activeTasks), ...keyed('standbyTasks', standbyTasks)]),
+      ]),
+    );
+  },
+};
+
+export interface TaskTarget extends Target {
+  /** Why a newer assignment has to wait; null if there is no such delay. */
+  readonly delay: Status | null;
+}
+
+/** The member's target. If the group has reached a new epoch, computes all targets and adds their records. */
+export function updatedTaskTarget(
+  state: GroupState,
+  next: NextGroup<StreamsMember, StreamsGroup>,
+  epoch: number,
+  topology: ConfiguredTopology,
+  records: ModernRecord[],
+): TaskTarget {
+  const { group } = next;
+  if (waitsForMembers(state, group)) {
+    const waiting = Math.max(1, group.epochs().assignmentEpoch);
+    return { epoch: waiting, assignment: new Map(), delay: delayedBy('initial rebalance delay') };
+  }
+  const target = updatedTarget(state, next, epoch, assigning(state, group, topology), records);
+  return { ...target, delay: target.isDelayed ? delayedBy('assignment interval') : null };
+}
+
+/** The first member of an empty group starts `streams.initial.rebalance.delay.ms`, in which others can join. */
+function waitsForMembers({ config, timers }: GroupState, group: StreamsGroup): boolean {
+  const key = `initial-delay-${group.groupId}`;
+  if (timers.has(key)) return true;
+  const delayMs = group.isEmpty() ? config.groupNumber(group.groupId, 'streams.initial.rebalance.delay.ms') : 0;
+  if (delayMs > 0) timers.schedule(key, delayMs, () => ({ records: [], response: undefined }));
+  return delayMs > 0;
+}
+
+function delayedBy(config: string): Status {
+  return status('ASSIGNMENT_DELAYED', `Assignment delayed due to the configured ${config}.`);
+}
+
+/** A topology that cannot run has no subtopologies, so all members give up their tasks. */
+function assigning(
+  state: GroupState,
+  group: StreamsGroup,
+  topology: ConfiguredTopology,
+): Assigning<StreamsMember, StreamsGroupSpec> {
+  const { groupId } = group;
+  return {
+    intervalMs: () => state.config.groupNumber(groupId, 'streams.assignment.interval.ms'),
+    find: () => state.streamsGroup(groupId),
+    plan(members) {
+      const numStandbyReplicas = state.config.groupNumber(groupId, 'streams.num.standby.replicas');
+      const subtopologies = Array.from(topology.subtopologies, ([id, { numTasks, stateChangelogTopics }]) => ({
+        id,
+        partitionCount: numTasks,
+        isStateful: stateChangelogTopics.length > 0,
+      }));
+      const specs = new Map(Array.from(members, ([memberId, member]) => [memberId, specOf(group, member)]));
+      const numTasks = subtopologies.reduce((sum, { partitionCount }) => sum + partitionCount, 0);
+      return {
+        assignor: streamsAssignor,
+        spec: { members: specs, subtopologies, numStandbyReplicas },
+        size: members.size + numTasks * (1 + numStandbyReplicas),
+      };
+    },
+  };
+}
+
+/** The assignor starts from the tasks that a member has, not from its last target, because their state is on the member's disk. */
+function specOf(group: StreamsGroup, { memberId, subscription, current }: StreamsMember): StreamsMemberSpec {
+  const { activeTasks, standbyTasks } = listedOwned(current.assigned);
+  const byId = (tasks: readonly TaskIds[]): Tasks =>
+    new Map(tasks.map((each) => [each.subtopologyId, each.partitions]));
+  return {
+    processId: subscription.processId,
+    activeTasks: byId(activeTasks),
+    standbyTasks: byId(standbyTasks),
+    taskOffsets: group.taskOffsets.get(memberId)?.offsets ?? new Map(),
+  };
+}

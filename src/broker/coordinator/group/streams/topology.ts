@@ -1,0 +1,125 @@
+/**
+ * The topology of a streams group: its subtopologies, and the topics that they read and write. The first member sends it, and it
+ * cannot be changed afterwards.
+ */
+import { isDeepStrictEqual } from 'node:util';
+import { KafkaError } from '../../../../../protocol/errors.ts';
+import { isInternalTopic } from '../../../config/system-topics.ts';
+import { invalidTopicName } from '../../../metadata/control/topic-names.ts';
+import type { ValueOf } from '../modern/modern-records.ts';
+
+export type Topology = ValueOf<'StreamsGroupTopology'>;
+export type Subtopology = Topology['subtopologies'][number];
+/** A repartition or changelog topic. 0 partitions or replicas mean that the broker decides. */
+export type InternalTopic = Subtopology['stateChangelogTopics'][number];
+
+/** The most subtopologies and topics of a topology. Its partition counts are computed on the event loop. */
+const MAX_SIZE = 20_000;
+
+/** The topics from which the tasks of a subtopology read. */
+export function inputsOf({
+  sourceTopics,
+  repartitionSourceTopics,
+}: Pick<Subtopology, 'sourceTopics' | 'repartitionSourceTopics'>): string[] {
+  return [...sourceTopics, ...repartitionSourceTopics.map(({ name }) => name)];
+}
+
+/** The topics that the broker creates for a subtopology. */
+export function internalTopicsOf({ repartitionSourceTopics, stateChangelogTopics }: Subtopology): InternalTopic[] {
+  return [...repartitionSourceTopics, ...stateChangelogTopics];
+}
+
+/** The names of all topics that a subtopology mentions. */
+export function topicsOf(subtopology: Omit<Subtopology, 'sourceTopicRegex' | 'copartitionGroups'>): string[] {
+  const { repartitionSinkTopics, stateChangelogTopics } = subtopology;
+  return [...inputsOf(subtopology), ...repartitionSinkTopics, ...stateChangelogTopics.map(({ name }) => name)];
+}
+
+export function bySubtopologyId(a: Pick<Subtopology, 'subtopologyId'>, b: Pick<Subtopology, 'subtopologyId'>): number {
+  return a.subtopologyId < b.subtopologyId ? -1 : 1;
+}
+
+/** The topology of a request as it is stored: without unknown tagged fields, whose tags mean something else in records. */
+export function storedTopology({ epoch, subtopologies }: Topology): Topology {
+  const topic = (sent: InternalTopic): InternalTopic => ({
+    ...withoutTags(sent),
+    topicConfigs: sent.topicConfigs.map(withoutTags),
+  });
+  return {
+    epoch,
+    subtopologies: subtopologies.map((sent) => ({
+      ...withoutTags(sent),
+      stateChangelogTopics: sent.stateChangelogTopics.map(topic),
+      repartitionSourceTopics: sent.repartitionSourceTopics.map(topic),
+      copartitionGroups: sent.copartitionGroups.map(withoutTags),
+    })),
+  };
+}
+
+export function withoutTags<T extends { unknownTaggedFields?: unknown }>({ unknownTaggedFields: _, ...known }: T) {
+  return known;
+}
+
+export function isSameTopology(a: Topology, b: Topology): boolean {
+  const sorted = ({ subtopologies }: Topology) => subtopologies.toSorted(bySubtopologyId);
+  return a.epoch === b.epoch && isDeepStrictEqual(sorted(a), sorted(b));
+}
+
+/**
+ * Returns the names of the topology's topics, each once.
+ * @throws STREAMS_INVALID_TOPOLOGY if there are too many, or a topology cannot use one of them
+ */
+export function checkedTopics({ subtopologies }: Topology): string[] {
+  const mentioned = subtopologies.flatMap(topicsOf);
+  if (subtopologies.length + mentioned.length > MAX_SIZE) {
+    throw invalidTopology(`The topology has more than ${MAX_SIZE} subtopologies and topics. Divide the application.`);
+  }
+  const names = [...new Set(mentioned)];
+  const internal = names.filter(isInternalTopic);
+  if (internal.length > 0) {
+    throw invalidTopology(`Use of Kafka internal topics ${internal} in a Kafka Streams topology is prohibited.`);
+  }
+  const invalid = names.filter((name) => invalidTopicName(name) !== undefined);
+  if (invalid.length > 0) throw invalidTopology(`Topic names ${invalid} are not valid topic names.`);
+  return names;
+}
+
+/**
+ * The checks that need no metadata. Kafka has only the one of changelog topics, and fails later with UNKNOWN_SERVER_ERROR.
+ * @throws STREAMS_INVALID_TOPOLOGY
+ */
+export function checkTopology({ epoch, subtopologies }: Topology): void {
+  if (epoch < 0) throw invalidTopology(`The topology epoch is ${epoch}, but must not be negative.`);
+  const ids = new Set<string>();
+  for (const subtopology of subtopologies) {
+    const { subtopologyId: id } = subtopology;
+    if (ids.has(id)) throw invalidTopology(`There are two subtopologies with the id ${id}.`);
+    ids.add(id);
+    checkSubtopology(subtopology);
+  }
+}
+
+function checkSubtopology(subtopology: Subtopology): void {
+  const { subtopologyId, sourceTopics, repartitionSourceTopics, stateChangelogTopics, copartitionGroups } = subtopology;
+  for (const { name, partitions } of stateChangelogTopics) {
+    if (partitions === 0) continue;
+    throw invalidTopology(
+      `Changelog topic ${name} must have an undefined partition count, but it is set to ${partitions}.`,
+    );
+  }
+  for (const { name, partitions } of repartitionSourceTopics) {
+    if (partitions < 0) throw invalidTopology(`Repartition topic ${name} cannot have ${partitions} partitions.`);
+  }
+  const areKnown = copartitionGroups.every(
+    (group) =>
+      group.sourceTopics.every((index) => index in sourceTopics) &&
+      group.repartitionSourceTopics.every((index) => index in repartitionSourceTopics),
+  );
+  if (!areKnown) {
+    throw invalidTopology(`A copartition group of subtopology ${subtopologyId} names a topic that it does not read.`);
+  }
+}
+
+export function invalidTopology(message: string): KafkaError {
+  return new KafkaError('STREAMS_INVALID_TOPOLOGY', message);
+}

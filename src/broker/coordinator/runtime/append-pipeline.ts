@@ -1,0 +1,303 @@
+/**
+ * Writes decided records to the log: replays them, collects them in batches, appends, and answers when they are
+ * committed.
+ *
+ * One batch is written at a time. Later batches depend on its records, so if it fails, they are reverted as well. No
+ * decision based on lost state can reach the log.
+ */
+
+import { KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
+import type { CompressionType } from '../../../../protocol/records/compression.ts';
+import type { Clock, Timer } from '../../../common/platform/clock.ts';
+import type { Logger } from '../../../common/platform/logging/logger.ts';
+import {
+  type BatchTransaction,
+  CoordinatorBatch,
+  recordSizeBound,
+  type SerializedRecord,
+} from './coordinator-batch.ts';
+import type { Decision } from './decision.ts';
+import { type Completion, DeferredQueue } from './deferred-queue.ts';
+import type { TransactionalProducer, TransactionEnd } from './partition-writer.ts';
+import type { RecordSerde, Shard } from './shard.ts';
+import type { StateLedger } from './state-budget.ts';
+import type { Offset, SnapshotRegistry } from './timeline.ts';
+import { WriteTimeouts } from './write-timeouts.ts';
+
+export interface PipelineOptions<R> {
+  readonly shard: Shard<R>;
+  readonly registry: SnapshotRegistry;
+  readonly ledger: StateLedger;
+  readonly serde: RecordSerde<R>;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** Below zero, a batch is written after all queued work; see `group.coordinator.append.linger.ms`. */
+  readonly appendLingerMs: number;
+  readonly writeTimeoutMs: number;
+  /** The compression of batches. As in Kafka, batches are filled to `maxBatchBytes` before compression. */
+  readonly compression: CompressionType;
+  /** The topic's current `max.message.bytes`. Throws a `KafkaError` if this broker no longer has the partition. */
+  readonly maxBatchBytes: () => number;
+  /** The log's end. The state includes all records before it. */
+  readonly writtenOffset: Offset;
+  /** @param transactionVersion for the end of a transaction */
+  write(batch: Buffer, transactionVersion?: number): Promise<{ readonly lastOffset: Offset }>;
+  /** The current value. `onHighWatermark` reports later ones. */
+  readonly highWatermark: Offset;
+  /** Adds work to the partition's queue. */
+  enqueue(work: () => void): void;
+  afterQueuedWork(callback: () => void): void;
+  /** The log's offsets differ from the replayed ones. The state is invalid and must be loaded again. */
+  onOutOfSync(): void;
+}
+
+const NO_PRODUCER_ID = -1;
+
+/**
+ * For operations that were decided after those of a refused transaction. The reason concerns only the transaction's
+ * producer, and clients repeat their requests after this error.
+ */
+const TRANSACTION_REFUSED = new KafkaError(
+  'COORDINATOR_LOAD_IN_PROGRESS',
+  'the log refused an earlier write of a transaction; send the request again',
+);
+
+export class AppendPipeline<R> {
+  readonly #options: PipelineOptions<R>;
+  readonly #deferred = new DeferredQueue();
+  readonly #timeouts: WriteTimeouts;
+  /**
+   * Batches in order. The first is being written if `#isWriting`. The last accepts records unless it is being written.
+   */
+  #batches: CoordinatorBatch[] = [];
+  #isWriting = false;
+  #isClosed = false;
+  /** Set by `stopWaiting`. */
+  #stopping: KafkaError | null = null;
+  /** The offset after the last record that was appended. */
+  #writtenOffset: Offset;
+  #highWatermark: Offset;
+  #linger: Timer | null = null;
+
+  constructor(options: PipelineOptions<R>) {
+    this.#options = options;
+    this.#writtenOffset = options.writtenOffset;
+    this.#highWatermark = options.highWatermark;
+    this.#timeouts = new WriteTimeouts(options.clock, options.writeTimeoutMs, options.enqueue);
+  }
+
+  /** The latest snapshot that contains only committed records. */
+  get committedOffset(): Offset {
+    const { registry } = this.#options;
+    return registry.floor(Math.min(this.#highWatermark, this.#writtenOffset)) ?? registry.oldest;
+  }
+
+  /**
+   * Replays a decision's records and appends them. Calls `completion` when they are committed or lost. The records of a
+   * transactional producer have their own batch and belong to its transaction.
+   */
+  append(decision: Decision<R, unknown>, completion: Completion, producer: TransactionalProducer | null = null): void {
+    this.#replayAndGather(decision, completion, producer === null ? null : { kind: 'write', producer });
+    if (!completion.isDone) this.#timeouts.add(completion);
+  }
+
+  /** Appends the end of a transaction. Calls `completion` when it is committed or refused. */
+  endTransaction(end: TransactionEnd, completion: Completion): void {
+    const batch = this.#addBatch({ kind: 'end', end });
+    batch.addCompletion(completion);
+    this.#options.shard.replayEndTransaction(end.producerId, end.committed);
+    this.#options.ledger.transactionEnded(end.producerId, end.committed);
+    this.#flush();
+    if (!completion.isDone) this.#timeouts.add(completion);
+  }
+
+  #replayAndGather(decision: Decision<R, unknown>, completion: Completion, transaction: BatchTransaction | null): void {
+    const { records, isDivisible = false } = decision;
+    if (records.length === 0) {
+      this.#completeAfterPending(completion);
+      return;
+    }
+    let serialized: SerializedRecord[];
+    let maxBatchBytes: number;
+    try {
+      maxBatchBytes = this.#options.maxBatchBytes();
+      serialized = records.map((record) => this.#options.serde.encode(record));
+      checkSizes(serialized, isDivisible, maxBatchBytes);
+    } catch (failure) {
+      completion.complete(toKafkaError(failure));
+      this.#options.shard.onReverted();
+      return;
+    }
+    let sizeInBytes = serialized.reduce((sum, record) => sum + recordSizeBound(record), 0);
+    const producerId = transaction?.kind === 'write' ? transaction.producer.producerId : NO_PRODUCER_ID;
+    for (const [i, record] of records.entries()) {
+      // Indivisible operations need room for all their records in one batch.
+      const batch = this.#batchFor(
+        isDivisible ? recordSizeBound(serialized[i]!) : sizeInBytes,
+        maxBatchBytes,
+        transaction,
+      );
+      if (!isDivisible) sizeInBytes = 0;
+      if (i === records.length - 1) batch.addCompletion(completion);
+      try {
+        this.#options.shard.replay(batch.nextOffset, producerId, record);
+      } catch (failure) {
+        this.#options.logger.error(
+          { err: failure, operation: completion.name },
+          'applying a written record to the state of the coordinator failed',
+        );
+        if (i < records.length - 1) batch.addCompletion(completion);
+        this.#revertFrom(batch, toKafkaError(failure));
+        return;
+      }
+      batch.append(serialized[i]!);
+      const { key, value } = serialized[i]!;
+      this.#options.ledger.recorded(key, value && (this.#options.serde.heapBytes?.(record) ?? 0), producerId);
+    }
+    if (this.#options.appendLingerMs === 0) this.#batches.at(-1)!.isDue = true;
+    this.#flush();
+  }
+
+  onHighWatermark(highWatermark: Offset): void {
+    if (this.#isClosed) return;
+    this.#highWatermark = highWatermark;
+    this.#commit();
+  }
+
+  /**
+   * From now on, operations fail with `error` if other replicas have not got their records when they are written. Their
+   * records stay.
+   */
+  stopWaiting(error: KafkaError): void {
+    this.#stopping = error;
+    this.#commit();
+  }
+
+  /** Fails all pending operations with `error`. Do not use the pipeline afterwards. */
+  close(error: KafkaError): void {
+    this.#isClosed = true;
+    this.#linger?.cancel();
+    this.#timeouts.close();
+    this.#deferred.failAll(error);
+    const batches = this.#batches;
+    this.#batches = [];
+    for (const batch of batches) failAll(batch, error);
+  }
+
+  #commit(): void {
+    this.#options.registry.forgetBefore(this.committedOffset);
+    this.#deferred.completeUpTo(Math.min(this.#highWatermark, this.#writtenOffset));
+    if (this.#stopping !== null) this.#deferred.failAll(this.#stopping);
+  }
+
+  /** Without records the answer may still depend on earlier, uncommitted ones. */
+  #completeAfterPending(completion: Completion): void {
+    const last = this.#batches.at(-1);
+    if (last !== undefined) last.addCompletion(completion);
+    else if (this.#highWatermark >= this.#writtenOffset) completion.complete(null);
+    else if (this.#stopping !== null) completion.complete(this.#stopping);
+    else this.#deferred.add(this.#writtenOffset, completion);
+  }
+
+  #batchFor(sizeInBytes: number, maxBatchBytes: number, transaction: BatchTransaction | null): CoordinatorBatch {
+    const last = this.#batches.at(-1);
+    const isTaken = last === undefined || (this.#isWriting && this.#batches.length === 1);
+    const isOpen = !isTaken && last.transaction === transaction;
+    return isOpen && last.hasRoomFor(sizeInBytes, maxBatchBytes) ? last : this.#addBatch(transaction);
+  }
+
+  /** Begins a batch. The one before it accepts no more records. */
+  #addBatch(transaction: BatchTransaction | null): CoordinatorBatch {
+    const last = this.#batches.at(-1);
+    const baseOffset = last?.nextOffset ?? this.#writtenOffset;
+    const batch = new CoordinatorBatch(baseOffset, this.#options.clock.now(), transaction);
+    this.#options.registry.snapshot(baseOffset);
+    if (last !== undefined) last.isDue = true;
+    this.#batches.push(batch);
+    // Other operations cannot share the batch of a transaction, so it need not wait for them.
+    if (transaction === null) this.#startLinger(batch);
+    else batch.isDue = true;
+    return batch;
+  }
+
+  #startLinger(batch: CoordinatorBatch): void {
+    const { appendLingerMs, afterQueuedWork, clock, enqueue } = this.#options;
+    const end = (): void => {
+      batch.isDue = true;
+      enqueue(() => this.#flush());
+    };
+    if (appendLingerMs < 0) afterQueuedWork(end);
+    else if (appendLingerMs > 0) {
+      this.#linger?.cancel();
+      this.#linger = clock.after(appendLingerMs, end);
+    }
+  }
+
+  #flush(): void {
+    const batch = this.#batches[0];
+    if (this.#isWriting || this.#isClosed || batch === undefined || !batch.isDue) return;
+    const { registry, enqueue } = this.#options;
+    this.#isWriting = true;
+    // Later records go to another batch, so this is the state after the batch.
+    if (this.#batches.length === 1) registry.snapshot(batch.nextOffset);
+    this.#write(batch).then(
+      ({ lastOffset }) => enqueue(() => this.#onWritten(batch, lastOffset)),
+      (failure) => enqueue(() => this.#onWriteFailed(batch, failure)),
+    );
+  }
+
+  /** Rejects also if the batch cannot be built. */
+  async #write(batch: CoordinatorBatch): Promise<{ readonly lastOffset: Offset }> {
+    const { write, compression } = this.#options;
+    const { transaction } = batch;
+    const transactionVersion = transaction?.kind === 'end' ? transaction.end.transactionVersion : undefined;
+    return write(batch.build(compression), transactionVersion);
+  }
+
+  #onWritten(batch: CoordinatorBatch, lastOffset: Offset): void {
+    if (this.#isClosed) return;
+    if (lastOffset !== batch.nextOffset - 1) {
+      const fields = { lastOffset, expected: batch.nextOffset - 1 };
+      this.#options.logger.error(
+        fields,
+        'the log has another end offset than the coordinator expected; the partition will be loaded again',
+      );
+      this.#options.onOutOfSync();
+      return;
+    }
+    this.#isWriting = false;
+    this.#batches.shift();
+    this.#writtenOffset = batch.nextOffset;
+    for (const completion of batch.completions) this.#deferred.add(batch.nextOffset, completion);
+    this.#commit();
+    this.#flush();
+  }
+
+  #onWriteFailed(batch: CoordinatorBatch, failure: unknown): void {
+    if (this.#isClosed) return;
+    this.#isWriting = false;
+    this.#options.logger.warn({ err: failure }, 'append failed; uncommitted operations were rolled back');
+    this.#revertFrom(batch, toKafkaError(failure));
+  }
+
+  /** Reverts the records of `batch` and of all later batches. */
+  #revertFrom(batch: CoordinatorBatch, error: KafkaError): void {
+    const [first, ...later] = this.#batches.splice(this.#batches.indexOf(batch));
+    this.#options.registry.revertTo(batch.baseOffset);
+    if (first !== undefined) failAll(first, error);
+    const laterError = batch.transaction === null ? error : TRANSACTION_REFUSED;
+    for (const each of later) failAll(each, laterError);
+    this.#options.shard.onReverted();
+  }
+}
+
+function checkSizes(records: readonly SerializedRecord[], isDivisible: boolean, maxBatchBytes: number): void {
+  const sizes = records.map(recordSizeBound);
+  const sizeInBytes = isDivisible ? Math.max(...sizes) : sizes.reduce((sum, size) => sum + size, 0);
+  if (new CoordinatorBatch(0, 0).hasRoomFor(sizeInBytes, maxBatchBytes)) return;
+  throw new KafkaError('MESSAGE_TOO_LARGE', `the records have ${sizeInBytes} bytes; a batch can have ${maxBatchBytes}`);
+}
+
+function failAll(batch: CoordinatorBatch, error: KafkaError): void {
+  for (const completion of batch.completions) completion.complete(error);
+}

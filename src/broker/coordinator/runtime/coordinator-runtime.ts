@@ -1,0 +1,126 @@
+/**
+ * Runs a coordinator on the partitions of its topic that this broker leads. Independent of what is coordinated: groups,
+ * share state and transactions provide a shard with their records and operations.
+ */
+import { KafkaError } from '../../../../protocol/errors.ts';
+import { notCoordinator } from './errors.ts';
+import type { TransactionalProducer, TransactionEnd } from './partition-writer.ts';
+import type { ReadOperation, Shard, WriteOperation } from './shard.ts';
+import { type RunnerOptions, ShardRunner, type ShardState } from './shard-runner.ts';
+
+export interface RuntimeOptions<S extends Shard<R>, R> extends RunnerOptions<S, R> {
+  readonly topic: string;
+}
+
+export class CoordinatorRuntime<S extends Shard<R>, R> {
+  readonly #options: RuntimeOptions<S, R>;
+  readonly #runners = new Map<number, ShardRunner<S, R>>();
+  #isClosed = false;
+
+  constructor(options: RuntimeOptions<S, R>) {
+    this.#options = options;
+  }
+
+  /** A partition's state; undefined if this broker does not lead it. */
+  state(partition: number): ShardState | undefined {
+    return this.#runners.get(partition)?.state;
+  }
+
+  /** The epoch in which this broker leads a loaded partition; undefined for others. */
+  leaderEpoch(partition: number): number | undefined {
+    const runner = this.#runners.get(partition);
+    return runner?.state === 'ACTIVE' ? runner.leaderEpoch : undefined;
+  }
+
+  /**
+   * Loads a partition. Resolves when it is active. Rejects if loading failed or the partition was resigned meanwhile.
+   */
+  elect(partition: number, leaderEpoch: number): Promise<void> {
+    if (this.#isClosed) return Promise.reject(notCoordinator(`partition ${partition}`));
+    let runner = this.#runners.get(partition);
+    if (runner === undefined) {
+      runner = new ShardRunner({ topic: this.#options.topic, partition }, this.#options);
+      this.#runners.set(partition, runner);
+    }
+    return runner.elect(leaderEpoch);
+  }
+
+  /** Gives up a partition, unless it was elected in `leaderEpoch` or later. Null always gives it up. */
+  resign(partition: number, leaderEpoch: number | null): void {
+    const runner = this.#runners.get(partition);
+    if (runner === undefined || (leaderEpoch !== null && runner.leaderEpoch >= leaderEpoch)) return;
+    this.#runners.delete(partition);
+    runner.close();
+  }
+
+  /**
+   * Runs an operation and writes its records. Rejects with a `KafkaError`: the operation's own, the reason why its
+   * records were not committed, or NOT_COORDINATOR.
+   * @param client pays for the state that the operation adds (`StateBudget`)
+   */
+  write<T>(name: string, partition: number, operation: WriteOperation<S, R, T>, client?: string): Promise<T> {
+    const runner = this.#runners.get(partition);
+    if (runner === undefined) return Promise.reject(this.#absent(partition));
+    return runner.write(name, operation, client);
+  }
+
+  /** As `write`, but the records belong to the producer's transaction. They count when the transaction is committed. */
+  async writeInTransaction<T>(
+    name: string,
+    partition: number,
+    producer: TransactionalProducer,
+    operation: WriteOperation<S, R, T>,
+    client?: string,
+  ): Promise<T> {
+    const { topic, writer } = this.#options;
+    if (!this.#runners.has(partition)) throw this.#absent(partition);
+    await writer.verify({ topic, partition }, producer);
+    // The partition may have moved away meanwhile.
+    const runner = this.#runners.get(partition);
+    if (runner === undefined) throw this.#absent(partition);
+    return runner.write(name, operation, client, producer);
+  }
+
+  /** Writes the end of a transaction to a partition, and applies or discards what the transaction has written there. */
+  endTransaction(partition: number, end: TransactionEnd): Promise<void> {
+    const runner = this.#runners.get(partition);
+    if (runner === undefined) return Promise.reject(this.#absent(partition));
+    return runner.endTransaction(end);
+  }
+
+  read<T>(partition: number, operation: ReadOperation<S, T>): Promise<T> {
+    const runner = this.#runners.get(partition);
+    if (runner === undefined) return Promise.reject(this.#absent(partition));
+    return runner.read(operation);
+  }
+
+  /** Runs the operation on every loaded partition, in order. */
+  writeAll<T>(name: string, operation: WriteOperation<S, R, T>): Promise<T>[] {
+    return this.#inOrder().map((runner) => runner.write(name, operation));
+  }
+
+  readAll<T>(operation: ReadOperation<S, T>): Promise<T>[] {
+    return this.#inOrder().map((runner) => runner.read(operation));
+  }
+
+  /** Call it before a stop; see `Shard.onStopping`. */
+  stopWaiting(): void {
+    for (const runner of this.#inOrder()) runner.stopWaiting();
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    const runners = this.#inOrder();
+    this.#runners.clear();
+    for (const runner of runners) runner.close();
+  }
+
+  #inOrder(): ShardRunner<S, R>[] {
+    return [...this.#runners.values()].sort((a, b) => a.partition.partition - b.partition.partition);
+  }
+
+  #absent(partition: number): KafkaError {
+    if (this.#isClosed) return new KafkaError('COORDINATOR_NOT_AVAILABLE', 'the coordinator is shutting down');
+    return notCoordinator(`partition ${partition}`);
+  }
+}

@@ -1,0 +1,34 @@
+/** Operations whose records were appended and that wait for the high watermark. */
+import type { KafkaError } from '../../../../protocol/errors.ts';
+import type { Offset } from './timeline.ts';
+
+/** An operation that is answered once. Later answers are ignored. */
+export interface Completion {
+  readonly name: string;
+  readonly isDone: boolean;
+  complete(error: KafkaError | null): void;
+}
+
+export class DeferredQueue {
+  /** Sorted by the offset at which they are committed. */
+  #waiting: { readonly offset: Offset; readonly completion: Completion }[] = [];
+
+  add(offset: Offset, completion: Completion): void {
+    this.#waiting.push({ offset, completion });
+  }
+
+  /** Completes the operations that `highWatermark` commits. */
+  completeUpTo(highWatermark: Offset): void {
+    const end = this.#waiting.findIndex(({ offset }) => offset > highWatermark);
+    this.#complete(end < 0 ? this.#waiting.length : end, null);
+  }
+
+  failAll(error: KafkaError): void {
+    this.#complete(this.#waiting.length, error);
+  }
+
+  #complete(count: number, error: KafkaError | null): void {
+    if (count === 0) return;
+    for (const { completion } of this.#waiting.splice(0, count)) completion.complete(error);
+  }
+}

@@ -1,0 +1,49 @@
+import { type ErrorName, KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
+
+/** The errors that clients get when the log refuses or does not commit a coordinator's records. */
+const APPEND_ERRORS: Partial<Record<ErrorName, ErrorName>> = {
+  NETWORK_EXCEPTION: 'COORDINATOR_LOAD_IN_PROGRESS',
+  UNKNOWN_TOPIC_OR_PARTITION: 'COORDINATOR_NOT_AVAILABLE',
+  NOT_ENOUGH_REPLICAS: 'COORDINATOR_NOT_AVAILABLE',
+  REQUEST_TIMED_OUT: 'COORDINATOR_NOT_AVAILABLE',
+  NOT_LEADER_OR_FOLLOWER: 'NOT_COORDINATOR',
+  KAFKA_STORAGE_ERROR: 'NOT_COORDINATOR',
+  MESSAGE_TOO_LARGE: 'UNKNOWN_SERVER_ERROR',
+  RECORD_LIST_TOO_LARGE: 'UNKNOWN_SERVER_ERROR',
+  INVALID_FETCH_SIZE: 'UNKNOWN_SERVER_ERROR',
+};
+
+/** Converts a failure to the error for the coordinator's client. */
+export function toCoordinatorError(failure: unknown): ErrorName {
+  const { error } = toKafkaError(failure);
+  return APPEND_ERRORS[error] ?? error;
+}
+
+/** A failed operation as the coordinator's client sees it. */
+export function asCoordinatorError(failure: unknown): KafkaError {
+  const error = toCoordinatorError(failure);
+  if (failure instanceof KafkaError && failure.error === error) return failure;
+  return new KafkaError(error, toKafkaError(failure).message, { cause: failure });
+}
+
+/**
+ * Reports records that are too large as the client's error. Kafka responds with UNKNOWN_SERVER_ERROR, which Samsa would log
+ * as its own failure. Both are fatal for a member.
+ * @param failure a result of `asCoordinatorError`
+ */
+export function rethrowForHeartbeat(failure: Error): never {
+  const { cause } = failure;
+  if (!(cause instanceof KafkaError && cause.error === 'MESSAGE_TOO_LARGE')) throw failure;
+  const fix = 'Send less metadata, or raise max.message.bytes of __consumer_offsets.';
+  throw new KafkaError('INVALID_REQUEST', `The group cannot store this heartbeat: ${cause.message}. ${fix}`, { cause });
+}
+
+export function notCoordinator(what: string): KafkaError {
+  return new KafkaError('NOT_COORDINATOR', `this broker does not coordinate ${what}`);
+}
+
+/** The results of the partitions that are loaded. */
+export async function fulfilled<T>(results: readonly Promise<T>[]): Promise<T[]> {
+  const outcomes = await Promise.allSettled(results);
+  return outcomes.flatMap((outcome) => (outcome.status === 'fulfilled' ? [outcome.value] : []));
+}

@@ -1,0 +1,89 @@
+/** Loads a shard's state from its partition's log. */
+
+import { type BatchView, batches, records } from '../../../../protocol/records/batch.ts';
+import { controlType } from '../../../../protocol/records/control.ts';
+import type { PartitionWriter, TopicPartition } from './partition-writer.ts';
+import type { RecordSerde, Shard } from './shard.ts';
+import type { StateLedger } from './state-budget.ts';
+import type { Offset, SnapshotRegistry } from './timeline.ts';
+
+/** Replaying more at once would block the event loop for too long. */
+const READ_BYTES_AT_ONCE = 1024 * 1024;
+
+export interface LoadOptions<R> {
+  readonly partition: TopicPartition;
+  readonly writer: PartitionWriter;
+  readonly shard: Shard<R>;
+  readonly serde: RecordSerde<R>;
+  readonly registry: SnapshotRegistry;
+  readonly ledger: StateLedger;
+  /** `offsets.load.buffer.size` or the equivalent of another coordinator. */
+  readonly bufferBytes: number;
+  /** Checked after each read. Loading stops when it returns true. */
+  isCancelled(): boolean;
+  /** Called with the offset of a skipped record. */
+  onUnknownRecord(offset: Offset): void;
+}
+
+export interface LoadSummary {
+  readonly numRecords: number;
+  readonly nextOffset: Offset;
+}
+
+/**
+ * Replays the whole log. From the high watermark on, takes a snapshot after each batch, as if this broker had written
+ * it. Resolves with null when cancelled. Rejects if a record cannot be decoded or replayed.
+ */
+export async function loadPartition<R>(options: LoadOptions<R>): Promise<LoadSummary | null> {
+  const { partition, writer, registry } = options;
+  const maxBytes = Math.min(options.bufferBytes, READ_BYTES_AT_ONCE);
+  await writer.settled(partition);
+  if (options.isCancelled()) return null;
+  let nextOffset = writer.logStartOffset(partition);
+  let numRecords = 0;
+  while (nextOffset < writer.logEndOffset(partition)) {
+    const chunk = await writer.read(partition, nextOffset, maxBytes);
+    if (options.isCancelled()) return null;
+    const startOffset = nextOffset;
+    for (const batch of wholeBatches(chunk.records)) {
+      if (batch.nextOffset <= nextOffset) continue;
+      numRecords += replayBatch(options, batch);
+      nextOffset = batch.nextOffset;
+      if (nextOffset >= writer.highWatermark(partition)) registry.snapshot(nextOffset);
+    }
+    // Compaction may have removed everything up to the log's end.
+    if (nextOffset === startOffset) break;
+  }
+  nextOffset = Math.max(nextOffset, writer.logEndOffset(partition));
+  registry.snapshot(nextOffset);
+  return { numRecords, nextOffset };
+}
+
+/** The batches of a read. A batch may be spread over several buffers. */
+function wholeBatches(buffers: readonly Buffer[]): Iterable<BatchView> {
+  return batches(buffers.length === 1 ? buffers[0]! : Buffer.concat(buffers));
+}
+
+function replayBatch<R>(options: LoadOptions<R>, batch: BatchView): number {
+  const { shard, serde, ledger } = options;
+  let numRecords = 0;
+  for (const record of records(batch)) {
+    if (batch.isControl) {
+      const type = controlType(record);
+      if (type !== 'commit' && type !== 'abort') continue;
+      shard.replayEndTransaction(batch.producerId, type === 'commit');
+      ledger.transactionEnded(batch.producerId, type === 'commit');
+      continue;
+    }
+    const decoded = serde.decode(record.key, record.value);
+    numRecords += 1;
+    if (decoded === null) {
+      options.onUnknownRecord(record.offset);
+      continue;
+    }
+    shard.replay(record.offset, batch.producerId, decoded);
+    const { key, value } = record;
+    if (key !== null) ledger.recorded(key, value && (serde.heapBytes?.(decoded) ?? 0), batch.producerId);
+  }
+  return numRecords;
+}

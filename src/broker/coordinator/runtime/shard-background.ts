@@ -1,0 +1,65 @@
+/**
+ * Long computations of a partition, in slices on the event loop. At most one runs for a key. They work on an image of the state.
+ * Their results become decisions, which run in the partition's queue and see the state as it is then.
+ */
+
+import type { Scheduler } from '../../../common/async/scheduler.ts';
+import type { Logger } from '../../../common/platform/logging/logger.ts';
+import { InlineExecutor, type Job } from '../../../common/platform/workers/executor.ts';
+import type { Decision } from './decision.ts';
+import type { TimerExecutor } from './shard-timers.ts';
+import type { StateLedger } from './state-budget.ts';
+
+export class ShardBackground<R> {
+  readonly #executor: InlineExecutor;
+  readonly #logger: Logger;
+  readonly #ledger: StateLedger;
+  readonly #execute: TimerExecutor<R>;
+  readonly #running = new Set<string>();
+  #isClosed = false;
+
+  constructor(scheduler: Scheduler, logger: Logger, ledger: StateLedger, execute: TimerExecutor<R>) {
+    this.#ledger = ledger;
+    this.#executor = new InlineExecutor({ scheduler });
+    this.#logger = logger;
+    this.#execute = execute;
+  }
+
+  isRunning(key: string): boolean {
+    return this.#running.has(key);
+  }
+
+  /** Runs `job`, and then `decide` with its result. If either fails, the next request that needs the result starts again. */
+  run<Input, Output>(
+    key: string,
+    job: Job<Input, Output>,
+    input: Input,
+    decide: (output: Output) => Decision<R, void>,
+  ): void {
+    this.start(key, () => this.#executor.run(job, input), decide);
+  }
+
+  /** As `run`, for a computation that runs elsewhere. */
+  start<Output>(key: string, compute: () => Promise<Output>, decide: (output: Output) => Decision<R, void>): void {
+    if (this.#running.has(key)) throw new Error(`${key} is running already`);
+    this.#running.add(key);
+    const { client } = this.#ledger;
+    const decided = compute().then((output) => {
+      const operation = (): Decision<R, void> => {
+        this.#running.delete(key);
+        return decide(output);
+      };
+      return this.#execute(key, operation, client);
+    });
+    decided.catch((err: unknown) => {
+      this.#running.delete(key);
+      if (!this.#isClosed) this.#logger.error({ err, key }, 'a computation of a coordinator failed');
+    });
+  }
+
+  /** The partition is unloaded. */
+  close(): void {
+    this.#isClosed = true;
+    void this.#executor.close();
+  }
+}

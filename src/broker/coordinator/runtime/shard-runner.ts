@@ -1,0 +1,318 @@
+/**
+ * A coordinator's partition: its state machine and its work queue. Operations run one after another and never wait.
+ * Their decisions are replayed at once.
+ */
+
+import { KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
+import type { CompressionType } from '../../../../protocol/records/compression.ts';
+import type { Scheduler } from '../../../common/async/scheduler.ts';
+import type { Clock } from '../../../common/platform/clock.ts';
+import type { Logger } from '../../../common/platform/logging/logger.ts';
+import type { MetadataImage } from '../../metadata/image/image.ts';
+import { AppendPipeline } from './append-pipeline.ts';
+import type { Decision } from './decision.ts';
+import { notCoordinator } from './errors.ts';
+import { type LoadSummary, loadPartition } from './load-partition.ts';
+import type { PartitionWriter, TopicPartition, TransactionalProducer, TransactionEnd } from './partition-writer.ts';
+import { PendingWrite } from './pending-write.ts';
+import type { ReadOperation, RecordSerde, Shard, ShardPorts, WriteOperation } from './shard.ts';
+import { ShardBackground } from './shard-background.ts';
+import { ShardTimers, type TimerExecutor } from './shard-timers.ts';
+import { type StateBudget, StateLedger } from './state-budget.ts';
+import { SnapshotRegistry } from './timeline.ts';
+
+export type ShardState = 'INITIAL' | 'LOADING' | 'ACTIVE' | 'FAILED' | 'CLOSED';
+
+const VALID_PREDECESSORS: Record<ShardState, readonly ShardState[]> = {
+  INITIAL: [],
+  LOADING: ['INITIAL', 'FAILED'],
+  ACTIVE: ['LOADING'],
+  FAILED: ['LOADING', 'ACTIVE'],
+  CLOSED: ['INITIAL', 'LOADING', 'ACTIVE', 'FAILED'],
+};
+
+export interface RunnerOptions<S extends Shard<R>, R> {
+  readonly writer: PartitionWriter;
+  readonly serde: RecordSerde<R>;
+  readonly clock: Clock;
+  /** For long computations of shards. */
+  readonly scheduler: Scheduler;
+  readonly image: () => MetadataImage;
+  readonly logger: Logger;
+  /** Default: the state is not limited. */
+  readonly budget?: StateBudget;
+  readonly buildShard: (ports: ShardPorts<R>) => S;
+  readonly appendLingerMs: number;
+  readonly writeTimeoutMs: number;
+  readonly compression: CompressionType;
+  readonly loadBufferBytes: number;
+  /** Calls back when all current work was queued. Ends an adaptive linger. */
+  readonly afterQueuedWork: (callback: () => void) => void;
+}
+
+/** The parts that exist while the partition is loading or active. */
+interface Live<S, R> {
+  readonly shard: S;
+  readonly registry: SnapshotRegistry;
+  readonly ledger: StateLedger;
+  readonly timers: ShardTimers<R>;
+  readonly background: ShardBackground<R>;
+  /** Null until the partition is loaded. */
+  pipeline: AppendPipeline<R> | null;
+  stopListening: () => void;
+}
+
+export class ShardRunner<S extends Shard<R>, R> {
+  readonly partition: TopicPartition;
+  readonly #options: RunnerOptions<S, R>;
+  readonly #logger: Logger;
+  #state: ShardState = 'INITIAL';
+  #leaderEpoch = -1;
+  #live: Live<S, R> | null = null;
+  #queue: (() => void)[] = [];
+  #isDraining = false;
+  #loading: Promise<void> = Promise.resolve();
+
+  constructor(partition: TopicPartition, options: RunnerOptions<S, R>) {
+    this.partition = partition;
+    this.#options = options;
+    this.#logger = options.logger.child({ partition: `${partition.topic}-${partition.partition}` });
+  }
+
+  get state(): ShardState {
+    return this.#state;
+  }
+
+  get leaderEpoch(): number {
+    return this.#leaderEpoch;
+  }
+
+  /**
+   * Becomes leader in `leaderEpoch`. A loaded partition continues in the new epoch, since its log is the same. Resolves
+   * when the partition is active; rejects if loading failed.
+   */
+  elect(leaderEpoch: number): Promise<void> {
+    if (leaderEpoch > this.#leaderEpoch) {
+      this.#leaderEpoch = leaderEpoch;
+      if (this.#state === 'INITIAL' || this.#state === 'FAILED') this.#loading = this.#load();
+    }
+    return this.#loading;
+  }
+
+  /** Answers waiting requests. Later requests are served if they need not wait. */
+  stopWaiting(): void {
+    this.#enqueue(() => {
+      this.#live?.shard.onStopping();
+      this.#live?.pipeline?.stopWaiting(notCoordinator(`partition ${this.partition.partition} any more`));
+    });
+  }
+
+  /** Closes the partition permanently. */
+  close(): void {
+    if (this.#state === 'CLOSED') return;
+    this.#transition('CLOSED');
+    this.#enqueue(() => this.#unload());
+  }
+
+  /**
+   * @param client pays for the state that the operation adds (`StateBudget`)
+   * @param producer the records belong to its transaction, which the caller must have verified
+   */
+  write<T>(
+    name: string,
+    operation: WriteOperation<S, R, T>,
+    client?: string,
+    producer: TransactionalProducer | null = null,
+  ): Promise<T> {
+    return this.#schedule(name, operation, (pipeline, write, shard) => {
+      const { ledger } = this.#live!;
+      ledger.client = client;
+      try {
+        pipeline.append(write.decide(shard), write, producer);
+      } finally {
+        ledger.client = undefined;
+      }
+    });
+  }
+
+  /** Writes the end of a transaction and applies it to the state. */
+  endTransaction(end: TransactionEnd): Promise<void> {
+    const nothing = (): Decision<R, void> => ({ records: [], response: undefined });
+    return this.#schedule('end-transaction', nothing, (pipeline, write, shard) => {
+      write.decide(shard);
+      pipeline.endTransaction(end, write);
+    });
+  }
+
+  read<T>(operation: ReadOperation<S, T>): Promise<T> {
+    return new Promise((resolve, reject) => {
+      this.#enqueue(() => {
+        try {
+          const { shard, pipeline } = this.#activeOrThrow();
+          resolve(operation(shard, pipeline.committedOffset));
+        } catch (failure) {
+          reject(toKafkaError(failure));
+        }
+      });
+    });
+  }
+
+  #transition(state: ShardState): void {
+    if (!VALID_PREDECESSORS[state].includes(this.#state)) {
+      throw new Error(`coordinator partition cannot go from ${this.#state} to ${state}`);
+    }
+    this.#state = state;
+  }
+
+  /** Work that is added while other work runs stays in the queue. */
+  #enqueue(work: () => void): void {
+    this.#queue.push(work);
+    if (this.#isDraining) return;
+    this.#isDraining = true;
+    try {
+      for (let next = this.#queue.shift(); next !== undefined; next = this.#queue.shift()) next();
+    } finally {
+      this.#isDraining = false;
+    }
+  }
+
+  /** Queues an operation. `run` decides and appends it. */
+  #schedule<T>(
+    name: string,
+    operation: WriteOperation<S, R, T>,
+    run: (pipeline: AppendPipeline<R>, write: PendingWrite<S, R, T>, shard: S) => void,
+  ): Promise<T> {
+    return new Promise((resolve, reject) => {
+      const onCallbackFailure = (failure: unknown): void =>
+        this.#logger.error({ err: failure, operation: name }, 'a callback after an operation failed');
+      const write = new PendingWrite<S, R, T>({ name, operation, resolve, reject, onCallbackFailure });
+      this.#enqueue(() => {
+        try {
+          const { shard, pipeline } = this.#activeOrThrow();
+          run(pipeline, write, shard);
+        } catch (failure) {
+          write.complete(toKafkaError(failure));
+        }
+      });
+    });
+  }
+
+  #activeOrThrow(): { readonly shard: S; readonly pipeline: AppendPipeline<R> } {
+    if (this.#state === 'LOADING') {
+      throw new KafkaError('COORDINATOR_LOAD_IN_PROGRESS', `partition ${this.partition.partition} is being loaded`);
+    }
+    const live = this.#live;
+    if (this.#state !== 'ACTIVE' || live === null || live.pipeline === null) {
+      throw notCoordinator(`partition ${this.partition.partition}`);
+    }
+    return { shard: live.shard, pipeline: live.pipeline };
+  }
+
+  async #load(): Promise<void> {
+    const { writer, serde, loadBufferBytes, clock } = this.#options;
+    const startMs = clock.monotonic();
+    this.#transition('LOADING');
+    const live = this.#build();
+    this.#live = live;
+    try {
+      const summary = await loadPartition({
+        partition: this.partition,
+        writer,
+        serde,
+        shard: live.shard,
+        registry: live.registry,
+        ledger: live.ledger,
+        bufferBytes: loadBufferBytes,
+        isCancelled: () => this.#live !== live,
+        onUnknownRecord: (offset) => this.#logger.warn({ offset }, 'skipped a record of an unknown type'),
+      });
+      if (summary === null || this.#live !== live) throw notCoordinator(`partition ${this.partition.partition}`);
+      this.#enqueue(() => this.#activate(live, summary));
+      const durationMs = clock.monotonic() - startMs;
+      this.#logger.debug({ ...summary, durationMs, leaderEpoch: this.#leaderEpoch }, 'coordinator partition loaded');
+    } catch (failure) {
+      if (this.#live === live) {
+        this.#logger.error(
+          { err: failure },
+          'loading a coordinator partition failed; its groups or transactions are unavailable',
+        );
+        this.#enqueue(() => this.#fail());
+      }
+      throw failure;
+    }
+  }
+
+  #build(): Live<S, R> {
+    const { clock, scheduler, image, budget, buildShard } = this.#options;
+    const { partition } = this;
+    const logger = this.#logger;
+    const registry = new SnapshotRegistry();
+    const execute: TimerExecutor<R> = (name, operation, client) => this.write(name, operation, client);
+    const ledger = new StateLedger(budget, registry);
+    const timers = new ShardTimers<R>(clock, ledger, execute);
+    const background = new ShardBackground<R>(scheduler, logger, ledger, execute);
+    const shard = buildShard({ partition, registry, ledger, timers, background, clock, image, logger });
+    return { shard, registry, ledger, timers, background, pipeline: null, stopListening: () => {} };
+  }
+
+  #activate(live: Live<S, R>, { nextOffset }: LoadSummary): void {
+    const { writer, serde, clock, appendLingerMs, writeTimeoutMs, compression, afterQueuedWork } = this.#options;
+    const { shard, registry, ledger } = live;
+    const pipeline = new AppendPipeline<R>({
+      shard,
+      registry,
+      ledger,
+      serde,
+      clock,
+      logger: this.#logger,
+      appendLingerMs,
+      writeTimeoutMs,
+      compression,
+      maxBatchBytes: () => writer.maxBatchBytes(this.partition),
+      writtenOffset: nextOffset,
+      write: async (batch, transactionVersion) =>
+        writer.append(this.partition, batch, this.#leaderEpoch, transactionVersion),
+      highWatermark: writer.highWatermark(this.partition),
+      enqueue: (work) => this.#enqueue(work),
+      afterQueuedWork,
+      onOutOfSync: () => this.#reload(),
+    });
+    live.pipeline = pipeline;
+    live.stopListening = writer.onHighWatermark(this.partition, (highWatermark) =>
+      this.#enqueue(() => pipeline.onHighWatermark(highWatermark)),
+    );
+    this.#transition('ACTIVE');
+    ledger.onLoaded();
+    pipeline.onHighWatermark(writer.highWatermark(this.partition));
+    shard.onLoaded();
+  }
+
+  /** Fails all pending operations and discards the state. A later election may load it again. */
+  #fail(): void {
+    this.#transition('FAILED');
+    this.#unload();
+  }
+
+  #reload(): void {
+    this.#fail();
+    this.#loading = this.#load();
+    this.#loading.catch((failure) =>
+      this.#logger.error(
+        { err: failure },
+        'a coordinator partition failed; its groups or transactions are unavailable',
+      ),
+    );
+  }
+
+  #unload(): void {
+    const live = this.#live;
+    this.#live = null;
+    if (live === null) return;
+    live.stopListening();
+    live.ledger.close();
+    live.timers.close();
+    live.background.close();
+    live.pipeline?.close(notCoordinator(`partition ${this.partition.partition} any more`));
+    live.shard.onUnloaded();
+  }
+}

@@ -1,0 +1,74 @@
+/** The timers of a partition, identified by keys. When a timer fires, its operation runs in the partition's queue. */
+
+import type { Clock, Timer } from '../../../common/platform/clock.ts';
+import type { Decision } from './decision.ts';
+import type { Charge, StateLedger } from './state-budget.ts';
+
+export type TimerOperation<R> = () => Decision<R, void>;
+
+/** Runs an operation in the partition's queue. Rejects if its records were not committed. */
+export type TimerExecutor<R> = (name: string, operation: TimerOperation<R>, client?: string) => Promise<void>;
+
+const NOTHING = { records: [], response: undefined } as const;
+/** The memory of a timer with its callbacks. */
+export const TIMER_BYTES = 1000;
+
+export class ShardTimers<R> {
+  readonly #clock: Clock;
+  readonly #execute: TimerExecutor<R>;
+  readonly #ledger: StateLedger;
+  /** Timers are charged because some outlive their members, and a pending member is little else. */
+  readonly #timers = new Map<string, { readonly timer: Timer; readonly charge: Charge }>();
+  #isClosed = false;
+
+  constructor(clock: Clock, ledger: StateLedger, execute: TimerExecutor<R>) {
+    this.#ledger = ledger;
+    this.#clock = clock;
+    this.#execute = execute;
+  }
+
+  get size(): number {
+    return this.#timers.size;
+  }
+
+  has(key: string): boolean {
+    return this.#timers.has(key);
+  }
+
+  /**
+   * Runs `operation` after `delayMs`. Replaces an earlier timer with the same key. With `retryMs` a failed operation is
+   * retried after that time.
+   */
+  schedule(key: string, delayMs: number, operation: TimerOperation<R>, retryMs?: number): void {
+    if (this.#isClosed) return;
+    const earlier = this.#timers.get(key);
+    earlier?.timer.cancel();
+    // The key contains the IDs that the operation keeps as well.
+    const charge = earlier?.charge ?? this.#ledger.charge(TIMER_BYTES + 4 * key.length);
+    const timer = this.#clock.after(delayMs, () => {
+      const run = (): Decision<R, void> => {
+        // The timer may have been cancelled or replaced while the operation was queued.
+        if (this.#timers.get(key)?.timer !== timer) return NOTHING;
+        this.cancel(key);
+        return operation();
+      };
+      this.#execute(key, run, charge.client).catch(() => {
+        if (retryMs !== undefined && !this.#timers.has(key)) this.schedule(key, retryMs, operation, retryMs);
+      });
+    });
+    this.#timers.set(key, { timer, charge });
+  }
+
+  cancel(key: string): void {
+    const entry = this.#timers.get(key);
+    entry?.timer.cancel();
+    entry?.charge.release();
+    this.#timers.delete(key);
+  }
+
+  /** The state of the partition is discarded. Operations that are tried again would work on it. */
+  close(): void {
+    this.#isClosed = true;
+    for (const key of this.#timers.keys()) this.cancel(key);
+  }
+}

@@ -1,0 +1,191 @@
+/**
+ * Limits the memory that coordinators retain for each client (ADR 0078). Operations ask for admission before they add state. The
+ * runtime then charges whatever they have added, and never refuses a record.
+ */
+import { hash } from 'node:crypto';
+import { type ErrorName, KafkaError } from '../../../../protocol/errors.ts';
+import { FairPool } from '../../../common/collections/fair-pool.ts';
+import type { Clock } from '../../../common/platform/clock.ts';
+import type { Logger } from '../../../common/platform/logging/logger.ts';
+import { RepeatedWarnings } from '../../../common/platform/logging/repeated-warnings.ts';
+import { type SnapshotRegistry, TimelineMap } from './timeline.ts';
+
+/** Records do not name the client that caused them, so loaded state has no owner. */
+const LOADED = 'state loaded from the log';
+const UNKNOWN_CLIENT = 'an unknown client';
+const NO_PRODUCER_ID = -1;
+/** A record's entries in the timeline structures of its shard and of the ledger. ADR 0078 has measurements. */
+const RECORD_BYTES = 600;
+/** For growth, a client may hold this multiple of what stays free: 89 % of the budget instead of 80 %. */
+const GROWTH_SHARE_OF_FREE = 8;
+const LONGEST_PLAIN_KEY = 128;
+
+const ADVICE = 'delete unused groups, or raise samsa.coordinator.max.state.bytes';
+
+/** `new` state is refused first, so that existing members and transactions have room for `growth`. */
+export type Demand = 'new' | 'growth';
+
+/** The budget of all coordinators of a broker. */
+export class StateBudget {
+  readonly pool: FairPool;
+  readonly #limitBytes: number;
+  readonly #logger: Logger;
+  readonly #warnings: RepeatedWarnings;
+
+  /** @param limitBytes `samsa.coordinator.max.state.bytes` */
+  constructor(limitBytes: number, clock: Clock, logger: Logger) {
+    this.pool = new FairPool(limitBytes);
+    this.#limitBytes = limitBytes;
+    this.#logger = logger;
+    this.#warnings = new RepeatedWarnings(clock);
+  }
+
+  /** Whether the client may add `bytes`. Logs a refusal. */
+  admits(client: string, bytes: number, demand: Demand): boolean {
+    if (bytes <= 0) return true;
+    const { pool } = this;
+    // Loaded state takes at most half of the budget. Otherwise a failover could lock out all new members.
+    pool.capacity = this.#limitBytes + Math.max(0, pool.heldBy(LOADED) - this.#limitBytes / 2);
+    const forGrowth = pool.capacity - pool.used - pool.heldBy(client) / GROWTH_SHARE_OF_FREE;
+    if (bytes <= (demand === 'new' ? pool.available(client) : forGrowth)) return true;
+    this.#warnings.warn(client, (leftOut) => {
+      const fields = { client, heldBytes: pool.heldBy(client), totalBytes: pool.used, requestedBytes: bytes, leftOut };
+      this.#logger.warn(fields, `${client} has used up its share of the memory for groups and transactions; ${ADVICE}`);
+    });
+    return false;
+  }
+}
+
+interface Cost {
+  readonly client: string;
+  readonly bytes: number;
+}
+
+/** The cost of state that is in no record. */
+export interface Charge extends Cost {
+  /** Later calls do nothing. */
+  release(): void;
+}
+
+type Costs = TimelineMap<string, Cost>;
+
+/** What the state of one partition costs, and whom. */
+export class StateLedger {
+  /** The client whose operation is running. */
+  client: string | undefined;
+  /** Undefined if nothing is counted: for a coordinator without a budget, and after `close`. */
+  #budget: StateBudget | undefined;
+  readonly #registry: SnapshotRegistry;
+  /** The cost of the latest record of each key. */
+  readonly #records: Costs;
+  /** The records of open transactions, by producer ID. */
+  readonly #pending: TimelineMap<number, Costs>;
+  /** This partition's part of the pool, by client. */
+  readonly #held = new Map<string, number>();
+  #isLoading = true;
+
+  constructor(budget: StateBudget | undefined, registry: SnapshotRegistry) {
+    this.#budget = budget;
+    this.#registry = registry;
+    this.#records = this.#newCosts();
+    this.#pending = new TimelineMap(registry);
+  }
+
+  /** Whether the running operation may add about `bytes`. */
+  admits(bytes: number, demand: Demand): boolean {
+    return this.#budget?.admits(this.client ?? UNKNOWN_CLIENT, bytes, demand) ?? true;
+  }
+
+  /** As `admits`, but throws `error`. */
+  check(bytes: number, demand: Demand, error: ErrorName): void {
+    if (this.admits(bytes, demand)) return;
+    throw new KafkaError(error, `this client has used up its share of the coordinator's memory; ${ADVICE}`);
+  }
+
+  /** The client that pays for the record with this key, if it is known. */
+  ownerOf(key: Buffer): string | undefined {
+    const owner = this.#records.get(keyText(key))?.client;
+    return owner === LOADED ? undefined : owner;
+  }
+
+  /** Charges the client of the running operation for state that is in no record. */
+  charge(bytes: number): Charge {
+    const client = this.client ?? UNKNOWN_CLIENT;
+    let heldBytes = bytes;
+    this.#add(client, bytes);
+    const release = (): void => {
+      this.#add(client, -heldBytes);
+      heldBytes = 0;
+    };
+    return { client, bytes, release };
+  }
+
+  /**
+   * A record was replayed. Its key keeps its owner, unless another client makes it larger.
+   * @param valueBytes the memory of its state; null for a tombstone
+   */
+  recorded(key: Buffer, valueBytes: number | null, producerId: number): void {
+    if (this.#budget === undefined) return;
+    const text = keyText(key);
+    if (valueBytes === null) {
+      for (const costs of [this.#records, ...this.#pending.values()]) costs.delete(text);
+      return;
+    }
+    const client = this.#isLoading ? LOADED : this.client;
+    this.#set(this.#costsOf(producerId), text, RECORD_BYTES + text.length + valueBytes, client);
+  }
+
+  transactionEnded(producerId: number, committed: boolean): void {
+    const pending = this.#pending.get(producerId);
+    if (pending === undefined) return;
+    this.#pending.delete(producerId);
+    for (const [text, { bytes, client }] of pending.entries()) {
+      pending.delete(text);
+      if (committed) this.#set(this.#records, text, bytes, client);
+    }
+  }
+
+  onLoaded(): void {
+    this.#isLoading = false;
+  }
+
+  /** The partition is unloaded. Releases everything. */
+  close(): void {
+    for (const [client, bytes] of this.#held) this.#budget?.pool.release(client, bytes);
+    this.#budget = undefined;
+  }
+
+  #set(costs: Costs, text: string, bytes: number, client: string | undefined): void {
+    const before = costs.get(text);
+    if (before?.bytes === bytes) return;
+    const keepsOwner = before !== undefined && (bytes < before.bytes || (!client && before.client !== LOADED));
+    costs.set(text, { client: keepsOwner ? before.client : (client ?? UNKNOWN_CLIENT), bytes });
+  }
+
+  #costsOf(producerId: number): Costs {
+    if (producerId === NO_PRODUCER_ID) return this.#records;
+    const costs = this.#pending.get(producerId) ?? this.#newCosts();
+    this.#pending.set(producerId, costs);
+    return costs;
+  }
+
+  #newCosts(): Costs {
+    return new TimelineMap(this.#registry, (before, after) => {
+      if (before !== undefined) this.#add(before.client, -before.bytes);
+      if (after !== undefined) this.#add(after.client, after.bytes);
+    });
+  }
+
+  #add(client: string, bytes: number): void {
+    if (this.#budget === undefined) return;
+    this.#budget.pool.take(client, bytes);
+    const held = (this.#held.get(client) ?? 0) + bytes;
+    if (held > 0) this.#held.set(client, held);
+    else this.#held.delete(client);
+  }
+}
+
+/** Clients choose the IDs in keys, and very long strings collide in a `Map`. */
+function keyText(key: Buffer): string {
+  return key.length <= LONGEST_PLAIN_KEY ? key.toString('latin1') : hash('sha256', key, 'base64');
+}

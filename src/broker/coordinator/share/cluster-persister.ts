@@ -1,0 +1,244 @@
+/**
+ * The client of the share coordinators, this broker's own included. Each share partition has a queue of calls, of which only
+ * the first is under way. So a repeated request cannot overtake a later one.
+ */
+import { type ErrorName, KafkaError } from '../../../../protocol/errors.ts';
+import { partitionForKey } from '../../../common/collections/java-hash.ts';
+import type { Clock, Timer } from '../../../common/platform/clock.ts';
+import { SHARE_GROUP_STATE_TOPIC } from '../../config/system-topics.ts';
+import type { MetadataImage } from '../../metadata/image/image.ts';
+import { coordinatorKey } from './coordinator-key.ts';
+import type { Persister, ReadState, SharePartitionKey, StateSummary, StateWrite } from './persister.ts';
+import { furthest } from './state-batches.ts';
+import { type PartitionAnswer, type SendToBroker, type StateCall, sendCalls } from './state-requests.ts';
+
+export interface ClusterPersisterOptions {
+  readonly clock: Clock;
+  readonly image: () => MetadataImage;
+  readonly send: SendToBroker;
+  /** Creates __share_group_state. Callers at the same time share one creation. */
+  readonly createStateTopic: () => Promise<void>;
+}
+
+interface Call {
+  readonly key: SharePartitionKey;
+  /** The coordinator key. */
+  readonly name: string;
+  /** Its key in `#queues`. */
+  readonly queueName: string;
+  request: StateCall;
+  readonly callers: { resolve(answer: PartitionAnswer): void; reject(error: KafkaError): void }[];
+  readonly deadlineMs: number;
+  backoffMs: number;
+  /** The request that is under way. Answers to earlier ones are ignored. */
+  attempt: { readonly brokerId: number } | null;
+  retry: Timer | null;
+}
+
+/** Longer than the failover of a silent broker, and shorter than the time for which clients wait for an answer. */
+const RETRY_LIMIT_MS = 25_000;
+const FIRST_BACKOFF_MS = 5;
+const MAX_BACKOFF_MS = 200;
+/** How often requests without an answer are compared with the metadata. */
+const WATCH_INTERVAL_MS = 250;
+/** Keeps requests and their answers far below the limits of their sizes. */
+const MAX_CALLS_PER_REQUEST = 500;
+
+const RETRIABLE: ReadonlySet<ErrorName> = new Set([
+  'COORDINATOR_NOT_AVAILABLE',
+  'COORDINATOR_LOAD_IN_PROGRESS',
+  'NOT_COORDINATOR',
+  'NETWORK_EXCEPTION',
+  'REQUEST_TIMED_OUT',
+]);
+
+export class ClusterPersister implements Persister {
+  readonly #options: ClusterPersisterOptions;
+  /** None is empty. Summaries have their own, so that administrators and metrics do not delay acknowledgements. */
+  readonly #queues = new Map<string, Call[]>();
+  /** First calls of queues, which are sent in the next turn of the event loop. */
+  #due: Call[] = [];
+  #watch: Timer | null = null;
+  #isStopping = false;
+
+  constructor(options: ClusterPersisterOptions) {
+    this.#options = options;
+  }
+
+  async read(key: SharePartitionKey, leaderEpoch: number): Promise<ReadState> {
+    const { stateEpoch, startOffset, stateBatches } = await this.#call(key, { kind: 'read', fields: { leaderEpoch } });
+    return { stateEpoch, startOffset, stateBatches };
+  }
+
+  async write(key: SharePartitionKey, write: StateWrite): Promise<void> {
+    await this.#call(key, { kind: 'write', fields: write });
+  }
+
+  async initialize(key: SharePartitionKey, stateEpoch: number, startOffset: number): Promise<void> {
+    await this.#call(key, { kind: 'initialize', fields: { stateEpoch, startOffset } });
+  }
+
+  async delete(key: SharePartitionKey): Promise<void> {
+    await this.#call(key, { kind: 'delete', fields: {} });
+  }
+
+  async readSummary(key: SharePartitionKey): Promise<StateSummary> {
+    const answer = await this.#call(key, { kind: 'readSummary', fields: {} });
+    const { stateEpoch, leaderEpoch, startOffset, deliveryCompleteCount } = answer;
+    return { stateEpoch, leaderEpoch, startOffset, deliveryCompleteCount };
+  }
+
+  /** The broker stops. Calls are still sent, but not repeated. */
+  stopRetrying(): void {
+    this.#isStopping = true;
+    this.#watch?.cancel();
+    for (const [call] of [...this.#queues.values()]) {
+      if (call?.retry) this.#failed(call, unavailable('this broker is stopping'));
+    }
+  }
+
+  #call(key: SharePartitionKey, request: StateCall): Promise<PartitionAnswer> {
+    return new Promise((resolve, reject) => {
+      const name = coordinatorKey(key);
+      const queueName = request.kind === 'readSummary' ? `${name} summary` : name;
+      const queue = this.#queues.get(queueName) ?? [];
+      const waiting = queue.length > 1 ? queue.at(-1) : undefined;
+      const merged = waiting === undefined ? null : mergeCalls(waiting.request, request);
+      if (waiting !== undefined && merged !== null) {
+        waiting.request = merged;
+        waiting.callers.push({ resolve, reject });
+        return;
+      }
+      const deadlineMs = this.#options.clock.monotonic() + RETRY_LIMIT_MS;
+      const callers = [{ resolve, reject }];
+      const call = {
+        key,
+        name,
+        queueName,
+        request,
+        callers,
+        deadlineMs,
+        backoffMs: FIRST_BACKOFF_MS,
+        attempt: null,
+        retry: null,
+      };
+      this.#queues.set(queueName, queue);
+      if (queue.push(call) === 1) this.#sendSoon(call);
+    });
+  }
+
+  #sendSoon(call: Call): void {
+    call.retry = null;
+    if (this.#due.push(call) === 1) this.#options.clock.nextTurn(() => this.#sendDue());
+  }
+
+  #sendDue(): void {
+    const due = this.#due;
+    this.#due = [];
+    if (!this.#options.image().topicsByName.has(SHARE_GROUP_STATE_TOPIC)) {
+      void this.#createStateTopic(due);
+      return;
+    }
+    const requests = new Map<string, { readonly brokerId: number; readonly calls: Call[] }>();
+    for (const call of due) {
+      const brokerId = this.#coordinatorOf(call);
+      if (brokerId === undefined) {
+        this.#failed(call, unavailable(`its partition of ${SHARE_GROUP_STATE_TOPIC} has no leader`));
+        continue;
+      }
+      const name = `${brokerId} ${call.request.kind} ${call.key.groupId}`;
+      const request = requests.get(name) ?? { brokerId, calls: [] };
+      requests.set(name, request);
+      if (request.calls.push(call) === MAX_CALLS_PER_REQUEST) void this.#send(brokerId, request.calls.splice(0));
+    }
+    for (const { brokerId, calls } of requests.values()) if (calls.length > 0) void this.#send(brokerId, calls);
+    this.#watchAttempts();
+  }
+
+  async #createStateTopic(calls: readonly Call[]): Promise<void> {
+    const { image, createStateTopic } = this.#options;
+    // All topics may have been removed at once, by `Broker.reset`.
+    if (!calls.some(({ key }) => image().topicsById.has(key.topicId))) {
+      for (const call of calls)
+        this.#failed(call, new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', 'the topic does not exist'));
+      return;
+    }
+    const reason = await createStateTopic().then(
+      () => `${SHARE_GROUP_STATE_TOPIC} is being created`,
+      (failure: unknown) => String(failure),
+    );
+    for (const call of calls) this.#failed(call, unavailable(reason));
+  }
+
+  async #send(brokerId: number, calls: readonly Call[]): Promise<void> {
+    const attempt = { brokerId };
+    for (const call of calls) call.attempt = attempt;
+    const answers = await sendCalls(this.#options.send, brokerId, calls);
+    for (const [index, call] of calls.entries()) {
+      if (call.attempt !== attempt) continue;
+      const answer = answers[index]!;
+      if (answer instanceof KafkaError) this.#failed(call, answer);
+      else for (const { resolve } of this.#finish(call)) resolve(answer);
+    }
+  }
+
+  /** A silent broker never answers. Its calls go to the next coordinator as soon as there is one. */
+  #watchAttempts(): void {
+    if (this.#watch !== null || this.#isStopping || this.#queues.size === 0) return;
+    this.#watch = this.#options.clock.after(WATCH_INTERVAL_MS, () => {
+      this.#watch = null;
+      for (const [call] of [...this.#queues.values()]) {
+        if (!call?.attempt || call.attempt.brokerId === this.#coordinatorOf(call)) continue;
+        this.#failed(call, unavailable('it has moved to another broker'));
+      }
+      this.#watchAttempts();
+    });
+  }
+
+  #failed(call: Call, error: KafkaError): void {
+    const { clock, image } = this.#options;
+    const { topicId, partition } = call.key;
+    call.attempt = null;
+    call.retry?.cancel();
+    // The coordinator's metadata may be older than this broker's.
+    const isBehind =
+      error.error === 'UNKNOWN_TOPIC_OR_PARTITION' && image().topicsById.get(topicId)?.partitions.has(partition);
+    const isRetriable = isBehind || RETRIABLE.has(error.error);
+    if (isRetriable && !this.#isStopping && clock.monotonic() < call.deadlineMs) {
+      call.retry = clock.after(call.backoffMs, () => this.#sendSoon(call));
+      call.backoffMs = Math.min(2 * call.backoffMs, MAX_BACKOFF_MS);
+      return;
+    }
+    const message = `the share coordinator of ${call.name} is not available: ${error.message}`;
+    const final = isRetriable ? new KafkaError('COORDINATOR_NOT_AVAILABLE', message, { cause: error }) : error;
+    for (const { reject } of this.#finish(call)) reject(final);
+  }
+
+  /** Removes the first call of its queue, and begins the next one. Returns its callers. */
+  #finish(call: Call): Call['callers'] {
+    const queue = this.#queues.get(call.queueName)!;
+    queue.shift();
+    if (queue[0] === undefined) this.#queues.delete(call.queueName);
+    else this.#sendSoon(queue[0]);
+    return call.callers;
+  }
+
+  #coordinatorOf({ name }: Call): number | undefined {
+    const partitions = this.#options.image().topicsByName.get(SHARE_GROUP_STATE_TOPIC)?.partitions;
+    const leader = partitions?.get(partitionForKey(name, partitions.size))?.leader;
+    return leader === undefined || leader < 0 ? undefined : leader;
+  }
+}
+
+/** One call with the effect of both; null unless they are summaries, or writes of the same epochs. */
+function mergeCalls(first: StateCall, second: StateCall): StateCall | null {
+  if (first.kind === 'readSummary') return first;
+  if (first.kind !== 'write' || second.kind !== 'write') return null;
+  const [a, b] = [first.fields, second.fields];
+  if (a.stateEpoch !== b.stateEpoch || a.leaderEpoch !== b.leaderEpoch) return null;
+  return { kind: 'write', fields: { ...a, ...furthest(a, b), stateBatches: [...a.stateBatches, ...b.stateBatches] } };
+}
+
+function unavailable(reason: string): KafkaError {
+  return new KafkaError('COORDINATOR_NOT_AVAILABLE', reason);
+}

@@ -1,0 +1,19 @@
+import type { CompressionType } from '../../../../protocol/records/compression.ts';
+
+/** The configuration of the share coordinator. The names of the keys begin with `share.coordinator.`. */
+export interface ShareCoordinatorConfig {
+  /** `snapshot.update.records.per.snapshot` */
+  readonly updatesPerSnapshot: number;
+  /** `cold.partition.snapshot.interval.ms` */
+  readonly coldSnapshotIntervalMs: number;
+  /** `state.topic.prune.interval.ms` */
+  readonly pruneIntervalMs: number;
+  /** `append.linger.ms`; −1 writes a batch when no more work is queued. */
+  readonly appendLingerMs: number;
+  /** `write.timeout.ms`: how long a write may take to be committed. */
+  readonly writeTimeoutMs: number;
+  /** `load.buffer.size` */
+  readonly loadBufferBytes: number;
+  /** `state.topic.compression.codec` */
+  readonly compression: CompressionType;
+}

@@ -1,0 +1,122 @@
+/** What the share coordinator decides about one share partition. Checks are in the order of Kafka's `ShareCoordinatorShard`. */
+import { KafkaError } from '../../../../protocol/errors.ts';
+import type { MetadataImage } from '../../metadata/image/image.ts';
+import type { Decision } from '../runtime/decision.ts';
+import {
+  type ReadState,
+  type SharePartitionKey,
+  type StateSummary,
+  type StateWrite,
+  UNINITIALIZED,
+} from './persister.ts';
+import type { ShareRecord, ShareUpdate } from './share-records.ts';
+import { type StoredState, updated } from './share-shard.ts';
+import { combineBatches, furthest } from './state-batches.ts';
+
+export type ShareDecision<T> = Decision<ShareRecord, T>;
+
+export interface Situation {
+  readonly key: SharePartitionKey;
+  readonly stored: StoredState | undefined;
+  readonly image: MetadataImage;
+  readonly nowMs: number;
+  readonly updatesPerSnapshot: number;
+}
+
+const NO_STATE: StateSummary = {
+  stateEpoch: 0,
+  leaderEpoch: 0,
+  startOffset: UNINITIALIZED,
+  deliveryCompleteCount: UNINITIALIZED,
+};
+
+export function initializeState(situation: Situation, stateEpoch: number, startOffset: number): ShareDecision<void> {
+  const { key, stored, nowMs } = situation;
+  checkNotNegative('state epoch', stateEpoch);
+  if (stored !== undefined) checkStateEpoch(stored, stateEpoch);
+  checkExists(situation);
+  const value = {
+    snapshotEpoch: stored === undefined ? 0 : stored.state.snapshotEpoch + 1,
+    stateEpoch,
+    leaderEpoch: 0,
+    startOffset,
+    deliveryCompleteCount: startOffset === UNINITIALIZED ? UNINITIALIZED : 0,
+    createTimestamp: nowMs,
+    writeTimestamp: nowMs,
+    stateBatches: [],
+  };
+  return { records: [{ kind: 'snapshot', key, value }], response: undefined };
+}
+
+/** Stores a new leader epoch, so that earlier leaders cannot change what this one has read. */
+export function readState(situation: Situation, leaderEpoch: number): ShareDecision<ReadState> {
+  checkNotNegative('leader epoch', leaderEpoch);
+  const stored = stateForLeader(situation, leaderEpoch, 'Read');
+  checkExists(situation);
+  const { stateEpoch, snapshotEpoch, startOffset, deliveryCompleteCount, stateBatches } = stored.state;
+  const response = { stateEpoch, startOffset, stateBatches };
+  if (leaderEpoch === stored.highestLeaderEpoch) return { records: [], response };
+  const update = { snapshotEpoch, leaderEpoch, startOffset, deliveryCompleteCount, stateBatches: [] };
+  return { records: [recordOf(situation, stored, update)], response };
+}
+
+export function writeState(situation: Situation, write: StateWrite): ShareDecision<void> {
+  checkNotNegative('leader epoch', write.leaderEpoch);
+  checkNotNegative('state epoch', write.stateEpoch);
+  const stored = stateForLeader(situation, write.leaderEpoch, 'Write');
+  checkStateEpoch(stored, write.stateEpoch);
+  checkExists(situation);
+  const { snapshotEpoch, leaderEpoch } = stored.state;
+  const { startOffset, deliveryCompleteCount } = furthest(write, stored.state);
+  const stateBatches = combineBatches(write.stateBatches, startOffset);
+  const update = { snapshotEpoch, leaderEpoch, startOffset, deliveryCompleteCount, stateBatches };
+  return { records: [recordOf(situation, stored, update)], response: undefined };
+}
+
+export function deleteState(situation: Situation): ShareDecision<void> {
+  checkExists(situation);
+  const { key, stored } = situation;
+  return { records: stored === undefined ? [] : [{ kind: 'snapshot', key, value: null }], response: undefined };
+}
+
+export function summarizeState(situation: Situation): ShareDecision<StateSummary> {
+  checkExists(situation);
+  const { stateEpoch, leaderEpoch, startOffset, deliveryCompleteCount } = situation.stored?.state ?? NO_STATE;
+  return { records: [], response: { stateEpoch, leaderEpoch, startOffset, deliveryCompleteCount } };
+}
+
+/** The update itself, or after many updates a snapshot that includes it. */
+function recordOf(
+  { key, nowMs, updatesPerSnapshot }: Situation,
+  stored: StoredState,
+  update: ShareUpdate,
+): ShareRecord {
+  if (stored.numUpdates < updatesPerSnapshot) return { kind: 'update', key, value: update };
+  const times = { createTimestamp: nowMs, writeTimestamp: nowMs };
+  const value = { ...updated(stored.state, update), snapshotEpoch: update.snapshotEpoch + 1, ...times };
+  return { kind: 'snapshot', key, value };
+}
+
+function stateForLeader({ stored }: Situation, leaderEpoch: number, operation: 'Read' | 'Write'): StoredState {
+  if (stored === undefined) {
+    throw new KafkaError('INVALID_REQUEST', `${operation} operation on uninitialized share partition not allowed.`);
+  }
+  if (leaderEpoch >= stored.highestLeaderEpoch) return stored;
+  const message = `The leader epoch ${leaderEpoch} is older than ${stored.highestLeaderEpoch}.`;
+  throw new KafkaError('FENCED_LEADER_EPOCH', message);
+}
+
+function checkStateEpoch({ state }: StoredState, stateEpoch: number): void {
+  if (stateEpoch >= state.stateEpoch) return;
+  throw new KafkaError('FENCED_STATE_EPOCH', `The state epoch ${stateEpoch} is older than ${state.stateEpoch}.`);
+}
+
+function checkExists({ key: { topicId, partition }, image }: Situation): void {
+  if (image.topicsById.get(topicId)?.partitions.has(partition)) return;
+  throw new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `There is no partition ${partition} of topic ${topicId}.`);
+}
+
+/** @throws INVALID_REQUEST */
+export function checkNotNegative(name: string, value: number): void {
+  if (value < 0) throw new KafkaError('INVALID_REQUEST', `The ${name} cannot be a negative number.`);
+}

@@ -1,0 +1,208 @@
+/**
+ * Stores which records of a partition a share group has finished, and how often the others were delivered (KIP-932). Serves
+ * the share partitions that belong to partitions of __share_group_state which this broker leads.
+ */
+import { KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
+import { BackgroundTasks } from '../../../common/async/background-tasks.ts';
+import type { Scheduler } from '../../../common/async/scheduler.ts';
+import { partitionForKey } from '../../../common/collections/java-hash.ts';
+import type { Clock } from '../../../common/platform/clock.ts';
+import type { Logger } from '../../../common/platform/logging/logger.ts';
+import { SHARE_GROUP_STATE_TOPIC } from '../../config/system-topics.ts';
+import type { Change, MetadataImage, TopicImage } from '../../metadata/image/image.ts';
+import type { Coordinator } from '../coordinators.ts';
+import { CoordinatorRuntime } from '../runtime/coordinator-runtime.ts';
+import { asCoordinatorError, fulfilled, toCoordinatorError } from '../runtime/errors.ts';
+import type { PartitionWriter, TopicPartition } from '../runtime/partition-writer.ts';
+import type { ShareCoordinatorConfig } from './config.ts';
+import { coordinatorKey } from './coordinator-key.ts';
+import {
+  checkNotNegative,
+  deleteState,
+  initializeState,
+  readState,
+  type ShareDecision,
+  type Situation,
+  summarizeState,
+  writeState,
+} from './decisions.ts';
+import type { Persister, ReadState, SharePartitionKey, StateSummary, StateWrite } from './persister.ts';
+import { type ShareRecord, shareRecordSerde } from './share-records.ts';
+import { ShareShard, type StoredState } from './share-shard.ts';
+import { deleteOrphans, firstNeededOffset, snapshotColdStates } from './upkeep.ts';
+
+export interface ShareCoordinatorOptions {
+  readonly writer: PartitionWriter & {
+    /** Moves the start of the log to a committed offset. Throws a `KafkaError` if this broker does not lead it. */
+    deleteRecordsBefore(partition: TopicPartition, offset: number): void;
+  };
+  readonly clock: Clock;
+  readonly scheduler: Scheduler;
+  readonly image: () => MetadataImage;
+  readonly logger: Logger;
+  readonly config: ShareCoordinatorConfig;
+  /** The number of partitions of __share_group_state. */
+  readonly numPartitions: () => number;
+  /** Called with the time that each successful `write` took. */
+  readonly onWritten: (durationMs: number) => void;
+}
+
+/** A loaded partition of __share_group_state. */
+export interface ShardSummary {
+  readonly partition: number;
+  readonly states: readonly StoredState[];
+  readonly logStartOffset: number;
+}
+
+/** Its methods make one attempt, and also reject with NOT_COORDINATOR and COORDINATOR_LOAD_IN_PROGRESS. */
+export class ShareCoordinator implements Coordinator, Persister {
+  readonly #options: ShareCoordinatorOptions;
+  readonly #runtime: CoordinatorRuntime<ShareShard, ShareRecord>;
+  readonly #upkeep: BackgroundTasks;
+  /** Upkeep begins with the first election, because a broker without share groups needs no timers. */
+  #mayBeginUpkeep = true;
+
+  constructor(options: ShareCoordinatorOptions) {
+    const { writer, clock, scheduler, image, logger, config } = options;
+    const { appendLingerMs, writeTimeoutMs, compression, loadBufferBytes } = config;
+    this.#options = options;
+    this.#upkeep = new BackgroundTasks(clock, logger);
+    this.#runtime = new CoordinatorRuntime({
+      topic: SHARE_GROUP_STATE_TOPIC,
+      serde: shareRecordSerde,
+      buildShard: (ports) => new ShareShard(ports),
+      writer,
+      clock,
+      scheduler,
+      image,
+      logger,
+      appendLingerMs,
+      writeTimeoutMs,
+      compression,
+      loadBufferBytes,
+      afterQueuedWork: (callback) => clock.nextTurn(callback),
+    });
+  }
+
+  /** @param key see `coordinatorKey` */
+  partitionFor(key: string): number {
+    return partitionForKey(key, this.#options.numPartitions());
+  }
+
+  elect(partition: number, leaderEpoch: number): Promise<void> {
+    if (this.#mayBeginUpkeep) this.#beginUpkeep();
+    return this.#runtime.elect(partition, leaderEpoch);
+  }
+
+  resign(partition: number, leaderEpoch: number | null): void {
+    this.#runtime.resign(partition, leaderEpoch);
+  }
+
+  async topicsChanged(changes: readonly Change<TopicImage>[]): Promise<void> {
+    if (changes.some(({ after }) => after === null)) await this.#deleteOrphans();
+  }
+
+  initialize(key: SharePartitionKey, stateEpoch: number, startOffset: number): Promise<void> {
+    return this.#decide('initialize-state', key, (situation) => initializeState(situation, stateEpoch, startOffset));
+  }
+
+  read(key: SharePartitionKey, leaderEpoch: number): Promise<ReadState> {
+    return this.#decide('read-state', key, (situation) => readState(situation, leaderEpoch));
+  }
+
+  async write(key: SharePartitionKey, write: StateWrite): Promise<void> {
+    const { clock, onWritten } = this.#options;
+    const startMs = clock.monotonic();
+    await this.#decide('write-state', key, (situation) => writeState(situation, write));
+    onWritten(clock.monotonic() - startMs);
+  }
+
+  delete(key: SharePartitionKey): Promise<void> {
+    return this.#decide('delete-state', key, deleteState);
+  }
+
+  readSummary(key: SharePartitionKey): Promise<StateSummary> {
+    return this.#decide('read-summary', key, summarizeState);
+  }
+
+  /** For metrics. */
+  summary(): Promise<ShardSummary[]> {
+    return fulfilled(
+      this.#runtime.readAll(({ partition, states }, committed) => ({
+        partition,
+        states: [...states.values(committed)],
+        logStartOffset: this.#options.writer.logStartOffset({ topic: SHARE_GROUP_STATE_TOPIC, partition }),
+      })),
+    );
+  }
+
+  sendWaitersAway(): void {
+    this.#runtime.stopWaiting();
+  }
+
+  shutdown(): void {
+    this.#runtime.close();
+    this.#mayBeginUpkeep = false;
+    this.#upkeep.stop();
+  }
+
+  /** Reads also go this way: their answers wait until all that they show is committed. */
+  async #decide<T>(
+    name: string,
+    key: SharePartitionKey,
+    decide: (situation: Situation) => ShareDecision<T>,
+  ): Promise<T> {
+    const { image, clock, config } = this.#options;
+    const text = coordinatorKey(key);
+    const operation = ({ states }: ShareShard): ShareDecision<T | KafkaError> => {
+      const { updatesPerSnapshot } = config;
+      try {
+        checkNotNegative('partition id', key.partition);
+        return decide({ key, stored: states.get(text), image: image(), nowMs: clock.now(), updatesPerSnapshot });
+      } catch (refusal) {
+        // A refusal may rest on records that are not committed yet, and its error is not one of the log.
+        return { records: [], response: toKafkaError(refusal) };
+      }
+    };
+    const result = await this.#runtime.write(name, this.partitionFor(text), operation).catch(asCoordinatorError);
+    if (result instanceof KafkaError) throw result;
+    return result;
+  }
+
+  #beginUpkeep(): void {
+    const { clock, config } = this.#options;
+    const { coldSnapshotIntervalMs, pruneIntervalMs } = config;
+    this.#mayBeginUpkeep = false;
+    this.#upkeep.every(coldSnapshotIntervalMs, 'snapshots of idle share partitions', async () => {
+      await this.#writeAll('cold-snapshots', (shard) => snapshotColdStates(shard, clock.now(), coldSnapshotIntervalMs));
+    });
+    this.#upkeep.every(pruneIntervalMs, 'the deletion of old share state', () => this.#prune());
+  }
+
+  async #deleteOrphans(): Promise<void> {
+    await this.#writeAll('delete-orphans', (shard) => deleteOrphans(shard, this.#options.image()));
+  }
+
+  async #prune(): Promise<void> {
+    const { writer } = this.#options;
+    // Topics may have been deleted while no coordinator had loaded their states.
+    await this.#deleteOrphans();
+    await this.#writeAll('prune', (shard) => {
+      const partition = { topic: SHARE_GROUP_STATE_TOPIC, partition: shard.partition };
+      const offset = firstNeededOffset(shard, writer.logEndOffset(partition));
+      // The snapshots that replace the records must be committed first.
+      const onCompleted = (error: Error | null): void => {
+        if (error === null && offset > writer.logStartOffset(partition)) writer.deleteRecordsBefore(partition, offset);
+      };
+      return { records: [], response: undefined, onCompleted };
+    });
+  }
+
+  /** Never rejects. What fails now is done by the next round of upkeep, here or by the next coordinator. */
+  async #writeAll(name: string, decide: (shard: ShareShard) => ShareDecision<void>): Promise<void> {
+    for (const outcome of await Promise.allSettled(this.#runtime.writeAll(name, decide))) {
+      if (outcome.status === 'fulfilled' || toCoordinatorError(outcome.reason) !== 'UNKNOWN_SERVER_ERROR') continue;
+      this.#options.logger.error({ err: outcome.reason, operation: name }, 'upkeep of share state failed');
+    }
+  }
+}

@@ -1,0 +1,62 @@
+/**
+ * Encodes and decodes records of __share_group_state. A snapshot has the whole state of a share partition, an update the
+ * changes since the record before. A snapshot without a value removes the state.
+ */
+import { shareSnapshotKey, shareSnapshotValue } from '../../../../protocol/schema/records/share-snapshot.ts';
+import { shareUpdateKey, shareUpdateValue } from '../../../../protocol/schema/records/share-update.ts';
+import { DecodeError } from '../../../../protocol/wire/decode-error.ts';
+import { Reader } from '../../../../protocol/wire/reader.ts';
+import { bodyOf, withPrefix } from '../runtime/record-bytes.ts';
+import type { RecordSerde } from '../runtime/shard.ts';
+import type { SharePartitionKey, StateBatch } from './persister.ts';
+
+export interface ShareUpdate {
+  readonly snapshotEpoch: number;
+  readonly leaderEpoch: number;
+  readonly startOffset: number;
+  readonly deliveryCompleteCount: number;
+  readonly stateBatches: readonly StateBatch[];
+}
+
+export interface ShareSnapshot extends ShareUpdate {
+  readonly stateEpoch: number;
+  readonly createTimestamp: number;
+  /** Later than `createTimestamp` if the snapshot was written again only so that older records can be deleted. */
+  readonly writeTimestamp: number;
+}
+
+export type ShareRecord =
+  | { readonly kind: 'snapshot'; readonly key: SharePartitionKey; readonly value: ShareSnapshot | null }
+  | { readonly kind: 'update'; readonly key: SharePartitionKey; readonly value: ShareUpdate };
+
+const SNAPSHOT = 0;
+const UPDATE = 1;
+const VERSION = 0;
+
+export const shareRecordSerde: RecordSerde<ShareRecord> = {
+  encode({ kind, key, value }) {
+    if (kind === 'update') {
+      return {
+        key: withPrefix(UPDATE, shareUpdateKey, VERSION, key),
+        value: withPrefix(VERSION, shareUpdateValue, VERSION, value),
+      };
+    }
+    return {
+      key: withPrefix(SNAPSHOT, shareSnapshotKey, VERSION, key),
+      value: value === null ? null : withPrefix(VERSION, shareSnapshotValue, VERSION, value),
+    };
+  },
+
+  decode(key, value) {
+    if (key === null) throw new DecodeError('a record of __share_group_state has no key');
+    if (value !== null && new Reader(value).int16() !== VERSION) return null;
+    const type = new Reader(key).int16();
+    if (type === SNAPSHOT) {
+      const snapshot = value === null ? null : bodyOf(shareSnapshotValue, VERSION, value);
+      return { kind: 'snapshot', key: bodyOf(shareSnapshotKey, VERSION, key), value: snapshot };
+    }
+    if (type !== UPDATE || value === null) return null;
+    const update = bodyOf(shareUpdateValue, VERSION, value);
+    return { kind: 'update', key: bodyOf(shareUpdateKey, VERSION, key), value: update };
+  },
+};

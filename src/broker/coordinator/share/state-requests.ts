@@ -1,0 +1,90 @@
+/** The five requests to share coordinators. Each is about some partitions of one group. */
+import { ErrorCode, errorName, KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
+import * as initialize from '../../../../protocol/schema/83-initialize-share-group-state.ts';
+import * as read from '../../../../protocol/schema/84-read-share-group-state.ts';
+import * as write from '../../../../protocol/schema/85-write-share-group-state.ts';
+import * as remove from '../../../../protocol/schema/86-delete-share-group-state.ts';
+import * as summary from '../../../../protocol/schema/87-read-share-group-state-summary.ts';
+import type { Decoded, Encodable, Message } from '../../../../protocol/schema/table.ts';
+import {
+  type ReadState,
+  type SharePartitionKey,
+  type StateSummary,
+  type StateWrite,
+  UNINITIALIZED,
+} from './persister.ts';
+
+/** Sends a request once. Rejects with a `KafkaError` if it is refused, and with another error if there is no answer. */
+export type SendToBroker = <Req extends Message, Res extends Message>(
+  brokerId: number,
+  api: readonly [Req, Res],
+  body: Encodable<Req>,
+) => Promise<Decoded<Res>>;
+
+/** What a request says about one partition. */
+export type StateCall =
+  | { readonly kind: 'initialize'; readonly fields: { readonly stateEpoch: number; readonly startOffset: number } }
+  | { readonly kind: 'read'; readonly fields: { readonly leaderEpoch: number } }
+  | { readonly kind: 'write'; readonly fields: StateWrite }
+  | { readonly kind: 'delete' | 'readSummary'; readonly fields: Record<never, never> };
+
+/** Fields that the response does not have are as in `NO_ANSWER`. */
+export type PartitionAnswer = ReadState & StateSummary;
+
+const NO_ANSWER: PartitionAnswer = {
+  stateEpoch: 0,
+  leaderEpoch: 0,
+  startOffset: UNINITIALIZED,
+  deliveryCompleteCount: UNINITIALIZED,
+  stateBatches: [],
+};
+
+const APIS = {
+  initialize: [initialize.initializeShareGroupStateRequest, initialize.initializeShareGroupStateResponse],
+  read: [read.readShareGroupStateRequest, read.readShareGroupStateResponse],
+  write: [write.writeShareGroupStateRequest, write.writeShareGroupStateResponse],
+  delete: [remove.deleteShareGroupStateRequest, remove.deleteShareGroupStateResponse],
+  readSummary: [summary.readShareGroupStateSummaryRequest, summary.readShareGroupStateSummaryResponse],
+} as const;
+
+type StateApi = (typeof APIS)[keyof typeof APIS];
+
+/**
+ * Sends calls of the same kind and group in one request. Resolves with an answer or an error for each, and with
+ * NETWORK_EXCEPTION if the broker cannot be reached.
+ */
+export async function sendCalls(
+  send: SendToBroker,
+  brokerId: number,
+  calls: readonly { readonly key: SharePartitionKey; readonly request: StateCall }[],
+): Promise<(PartitionAnswer | KafkaError)[]> {
+  const byTopic = new Map<string, { readonly partition: number }[]>();
+  for (const { key, request } of calls) {
+    const partitions = byTopic.get(key.topicId) ?? [];
+    byTopic.set(key.topicId, partitions);
+    partitions.push({ partition: key.partition, ...request.fields });
+  }
+  const { key, request } = calls[0]!;
+  const body = {
+    groupId: key.groupId,
+    topics: Array.from(byTopic, ([topicId, partitions]) => ({ topicId, partitions })),
+  };
+  const answers = new Map<string, PartitionAnswer | KafkaError>();
+  try {
+    const { results } = await send<StateApi[0], StateApi[1]>(brokerId, APIS[request.kind], body);
+    for (const { topicId, partitions } of results) {
+      for (const answer of partitions) {
+        const error = errorName(answer.errorCode);
+        const result = answer.errorCode === ErrorCode.NONE ? Object.assign({}, NO_ANSWER, answer) : undefined;
+        answers.set(`${topicId}:${answer.partition}`, result ?? new KafkaError(error, answer.errorMessage ?? error));
+      }
+    }
+  } catch (cause) {
+    const error =
+      cause instanceof KafkaError ? cause : new KafkaError('NETWORK_EXCEPTION', toKafkaError(cause).message, { cause });
+    return calls.map(() => error);
+  }
+  // Coordinators answer nothing for an empty group id.
+  const missing = (): KafkaError => new KafkaError('INVALID_REQUEST', 'the share coordinator ignored the request');
+  return calls.map(({ key }) => answers.get(`${key.topicId}:${key.partition}`) ?? missing());
+}

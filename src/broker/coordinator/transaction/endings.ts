@@ -1,0 +1,238 @@
+/**
+ * Ends decided transactions: writes their markers to all partitions, then their last record. Continues until it succeeds
+ * or another broker coordinates the id. Corresponds to Kafka's `TransactionMarkerChannelManager`.
+ */
+import { type ErrorName, toKafkaError } from '../../../../protocol/errors.ts';
+import type { Clock, Timer } from '../../../common/platform/clock.ts';
+import type { Logger } from '../../../common/platform/logging/logger.ts';
+import type { TopicPartition } from '../runtime/partition-writer.ts';
+import type { MarkerErrors, TransactionMarker } from './requests.ts';
+import { partitionList, type Transaction } from './transaction.ts';
+
+/** The way to the partitions of transactions. */
+export interface MarkerChannel {
+  /** The leader of a partition: −1 if there is none now, undefined if the partition does not exist. */
+  leaderOf(partition: TopicPartition): number | undefined;
+  /** Rejects if the broker cannot be reached. */
+  write(brokerId: number, marker: TransactionMarker): Promise<MarkerErrors>;
+}
+
+export interface EndingsOptions {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly markers: MarkerChannel;
+  /** The leader epoch of the id's partition of __transaction_state; undefined if another broker leads it. */
+  readonly coordinatorEpoch: (transactionalId: string) => number | undefined;
+  /**
+   * Writes the last record, unless the id is in another state now. The state has changed when the function returns,
+   * before the record is committed. Rejects with NOT_COORDINATOR if another broker must write it.
+   * @param isOutdated the partitions know later transactions of the producer, so the id needs another producer id
+   */
+  readonly complete: (transactionalId: string, transaction: Transaction, isOutdated: boolean) => Promise<void>;
+}
+
+/** A transaction that is ending. */
+interface Ending {
+  readonly transaction: Transaction;
+  readonly startedMs: number;
+  /** Partitions without the marker. */
+  waiting: readonly TopicPartition[];
+  /** Why the last attempt was not enough. */
+  trouble: string;
+  backoffMs: number;
+  retry: Timer | null;
+  isReported: boolean;
+  /** Whether a partition has refused the marker for ever; see `OUTDATED`. */
+  isOutdated: boolean;
+  /** Whether the last record is decided. The next transaction may begin, because its records follow in the log. */
+  isComplete: boolean;
+  /** Requests that wait for the end. */
+  readonly listeners: Set<() => void>;
+}
+
+const FIRST_BACKOFF_MS = 10;
+const LONGEST_BACKOFF_MS = 1000;
+/** After this time, the log names the transaction once. */
+const LATE_AFTER_MS = 30_000;
+
+/** Partitions with these errors need no marker: they could not take the transaction's records either. */
+const NEEDLESS: readonly ErrorName[] = ['UNSUPPORTED_FOR_MESSAGE_FORMAT', 'UNSUPPORTED_VERSION'];
+
+/**
+ * The partition already has later records of the producer. That happens if power fails before the latest records of
+ * __transaction_state are on disk. Apache Kafka then refuses the transactional id for ever.
+ */
+const OUTDATED: readonly ErrorName[] = ['INVALID_PRODUCER_EPOCH', 'TRANSACTION_COORDINATOR_FENCED'];
+
+export class TransactionEndings {
+  readonly #options: EndingsOptions;
+  readonly #endings = new Map<string, Ending>();
+  #isClosed = false;
+
+  constructor(options: EndingsOptions) {
+    this.#options = options;
+  }
+
+  get size(): number {
+    return this.#endings.size;
+  }
+
+  /** The decision is committed. Replaces an earlier ending of the id, which may have begun before a reload. */
+  begin(transactionalId: string, transaction: Transaction): void {
+    if (this.#isClosed) return;
+    const earlier = this.#endings.get(transactionalId);
+    earlier?.retry?.cancel();
+    const ending: Ending = {
+      transaction,
+      startedMs: this.#options.clock.monotonic(),
+      waiting: partitionList(transaction.partitions),
+      trouble: '',
+      backoffMs: FIRST_BACKOFF_MS,
+      retry: null,
+      isReported: false,
+      isOutdated: false,
+      isComplete: false,
+      listeners: earlier?.listeners ?? new Set(),
+    };
+    this.#endings.set(transactionalId, ending);
+    void this.#run(transactionalId, ending);
+  }
+
+  /** The partitions that still wait for their marker; undefined if the transaction is not ending. */
+  waiting(transactionalId: string): readonly TopicPartition[] | undefined {
+    return this.#endings.get(transactionalId)?.waiting;
+  }
+
+  /** Resolves when the id's next transaction can begin, or after `timeoutMs`. Undefined if it can begin now. */
+  ended(transactionalId: string, timeoutMs: number): Promise<void> | undefined {
+    const ending = this.#endings.get(transactionalId);
+    if (ending === undefined || ending.isComplete) return undefined;
+    return new Promise((resolve) => {
+      const onEnded = (): void => {
+        timer.cancel();
+        resolve();
+      };
+      const timer = this.#options.clock.after(timeoutMs, () => {
+        ending.listeners.delete(onEnded);
+        resolve();
+      });
+      ending.listeners.add(onEnded);
+    });
+  }
+
+  /** The next coordinator ends the remaining transactions. */
+  close(): void {
+    this.#isClosed = true;
+    for (const transactionalId of this.#endings.keys()) this.#finish(transactionalId);
+  }
+
+  async #run(transactionalId: string, ending: Ending): Promise<void> {
+    const { clock, logger } = this.#options;
+    const isDone = await this.#attempt(transactionalId, ending).catch((err: unknown) => {
+      logger.error({ err, transactionalId }, 'writing the markers of a transaction failed; retrying');
+      return false;
+    });
+    if (isDone || this.#endings.get(transactionalId) !== ending) return;
+    this.#report(transactionalId, ending);
+    ending.retry = clock.after(ending.backoffMs, () => void this.#run(transactionalId, ending));
+    ending.backoffMs = Math.min(ending.backoffMs * 2, LONGEST_BACKOFF_MS);
+  }
+
+  #report(transactionalId: string, ending: Ending): void {
+    const { clock, logger } = this.#options;
+    const openMs = clock.monotonic() - ending.startedMs;
+    if (openMs < LATE_AFTER_MS || ending.isReported) return;
+    ending.isReported = true;
+    logger.warn(
+      { transactionalId, partitions: ending.waiting.slice(0, 10), openMs, trouble: ending.trouble },
+      'the markers of a transaction cannot be written; consumers with read_committed wait at its partitions',
+    );
+  }
+
+  /** Returns true if nothing is left to do here. */
+  async #attempt(transactionalId: string, ending: Ending): Promise<boolean> {
+    const { coordinatorEpoch, complete } = this.#options;
+    const epoch = coordinatorEpoch(transactionalId);
+    if (epoch === undefined) return this.#finish(transactionalId);
+    if (ending.waiting.length > 0) await this.#writeMarkers(ending, epoch);
+    if (ending.waiting.length > 0 || this.#endings.get(transactionalId) !== ending) return false;
+    try {
+      const completion = complete(transactionalId, ending.transaction, ending.isOutdated);
+      ending.isComplete = true;
+      tell(ending.listeners);
+      await completion;
+    } catch (failure) {
+      const { error, message } = toKafkaError(failure);
+      ending.trouble = message;
+      ending.isComplete = false;
+      if (error !== 'NOT_COORDINATOR') return false;
+    }
+    return this.#endings.get(transactionalId) !== ending || this.#finish(transactionalId);
+  }
+
+  #finish(transactionalId: string): true {
+    const ending = this.#endings.get(transactionalId);
+    this.#endings.delete(transactionalId);
+    ending?.retry?.cancel();
+    tell(ending?.listeners ?? new Set());
+    return true;
+  }
+
+  /** Sends the marker to the leaders of all waiting partitions. A partition waits on if its leader did not write it. */
+  async #writeMarkers(ending: Ending, coordinatorEpoch: number): Promise<void> {
+    const { markers } = this.#options;
+    const byLeader = new Map<number, TopicPartition[]>();
+    for (const partition of ending.waiting) {
+      const leader = markers.leaderOf(partition);
+      if (leader === undefined) continue;
+      const led = byLeader.get(leader);
+      if (led === undefined) byLeader.set(leader, [partition]);
+      else led.push(partition);
+    }
+    const remaining = await Promise.all(
+      Array.from(byLeader, ([leader, partitions]) => this.#writeTo(leader, ending, coordinatorEpoch, partitions)),
+    );
+    ending.waiting = remaining.flat();
+  }
+
+  async #writeTo(
+    leader: number,
+    ending: Ending,
+    coordinatorEpoch: number,
+    partitions: readonly TopicPartition[],
+  ): Promise<readonly TopicPartition[]> {
+    if (leader < 0) {
+      ending.trouble = 'a partition has no leader';
+      return partitions;
+    }
+    const { producerId, producerEpoch, transactionVersion, state } = ending.transaction;
+    const committed = state === 'PREPARE_COMMIT';
+    try {
+      const errors = await this.#options.markers.write(leader, {
+        producerId,
+        producerEpoch,
+        transactionVersion,
+        committed,
+        coordinatorEpoch,
+        partitions,
+      });
+      return partitions.filter((_partition, index) => {
+        const error = errors[index] ?? 'UNKNOWN_SERVER_ERROR';
+        if (error === 'NONE' || NEEDLESS.includes(error)) return false;
+        ending.trouble = error;
+        if (!OUTDATED.includes(error)) return true;
+        ending.isOutdated = true;
+        return false;
+      });
+    } catch (failure) {
+      ending.trouble = toKafkaError(failure).message;
+      return partitions;
+    }
+  }
+}
+
+function tell(listeners: Set<() => void>): void {
+  const waiting = [...listeners];
+  listeners.clear();
+  for (const listener of waiting) listener();
+}

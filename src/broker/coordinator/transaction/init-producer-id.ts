@@ -1,0 +1,89 @@
+/** InitProducerId: a producer begins or continues after an error. Earlier producers of the same id are fenced. */
+import { KafkaError } from '../../../../protocol/errors.ts';
+import type { TransactionCoordinatorConfig } from './config.ts';
+import { concurrentTransactions, type DecisionContext, producerFenced, type TransactionDecision } from './decision.ts';
+import type { InitProducerIdRequest, ProducerIdentity } from './requests.ts';
+import {
+  bumpsEpoch,
+  fenced,
+  isEnding,
+  isEpochExhausted,
+  NO_TIMEOUT,
+  NONE,
+  type Transaction,
+  unknownTransaction,
+  withProducer,
+} from './transaction.ts';
+
+/** @throws TRANSACTIONAL_ID_AUTHORIZATION_FAILED, UNSUPPORTED_VERSION, INVALID_TRANSACTION_TIMEOUT */
+export function checkInitRequest(
+  { transactionTimeoutMs, enableTwoPhaseCommit, keepPreparedTransaction }: InitProducerIdRequest,
+  { maxTimeoutMs, isTwoPhaseCommitEnabled }: TransactionCoordinatorConfig,
+): void {
+  if (enableTwoPhaseCommit && !isTwoPhaseCommitEnabled) {
+    throw new KafkaError('TRANSACTIONAL_ID_AUTHORIZATION_FAILED', 'transaction.two.phase.commit.enable is false');
+  }
+  if (keepPreparedTransaction) throw new KafkaError('UNSUPPORTED_VERSION', 'prepared transactions cannot be kept');
+  if (enableTwoPhaseCommit || (transactionTimeoutMs > 0 && transactionTimeoutMs <= maxTimeoutMs)) return;
+  throw new KafkaError(
+    'INVALID_TRANSACTION_TIMEOUT',
+    `the time-out of ${transactionTimeoutMs} ms is not between 1 and transaction.max.timeout.ms=${maxTimeoutMs}`,
+  );
+}
+
+/**
+ * The response is null if the id has an open transaction, which is aborted now. The producer must try again.
+ * @throws PRODUCER_FENCED, CONCURRENT_TRANSACTIONS
+ */
+export function initProducerId(
+  known: Transaction | undefined,
+  request: InitProducerIdRequest,
+  context: DecisionContext,
+): TransactionDecision<ProducerIdentity | null> {
+  const { transactionalId, current, enableTwoPhaseCommit, transactionTimeoutMs } = request;
+  const transaction = known ?? unknownTransaction(context.takeProducerId());
+  if (isEnding(transaction)) throw concurrentTransactions(transactionalId);
+  if (current !== null && !mayContinue(transaction, current)) throw producerFenced(transactionalId);
+  if (transaction.state === 'ONGOING') return { next: fence(transaction, context), response: null };
+  const timeoutMs = enableTwoPhaseCommit ? NO_TIMEOUT : transactionTimeoutMs;
+  const producer = newIdentity(transaction, current, context);
+  if (producer === undefined) throw producerFenced(transactionalId);
+  const { producerId, producerEpoch } = producer;
+  const next = withProducer(transaction, { ...producer, timeoutMs }, context.nowMs);
+  return { next, response: { producerId, producerEpoch } };
+}
+
+/** Aborts an open transaction and fences its producer. */
+export function fence(transaction: Transaction, { nowMs, transactionVersion, takeProducerId }: DecisionContext) {
+  const needsId = bumpsEpoch(transactionVersion) && isEpochExhausted(transaction.producerEpoch);
+  return fenced(transaction, transactionVersion, needsId ? takeProducerId() : NONE, nowMs);
+}
+
+/** Whether the producer's id is the current one, or the previous one in a repeated request. */
+function mayContinue(transaction: Transaction, { producerId, producerEpoch }: ProducerIdentity): boolean {
+  return (
+    transaction.producerEpoch === NONE ||
+    producerId === transaction.producerId ||
+    (producerId === transaction.previousProducerId && isEpochExhausted(producerEpoch))
+  );
+}
+
+/** Undefined if the producer's epoch is too old. */
+function newIdentity(
+  { producerId, producerEpoch, lastProducerEpoch }: Transaction,
+  current: ProducerIdentity | null,
+  { takeProducerId }: DecisionContext,
+): (ProducerIdentity & Pick<Transaction, 'lastProducerEpoch'>) | undefined {
+  const isCurrent = current === null || producerEpoch === NONE || current.producerEpoch === producerEpoch;
+  if (isCurrent) {
+    // A new producer has no earlier requests that it could repeat.
+    const last = current === null ? NONE : producerEpoch;
+    if (isEpochExhausted(producerEpoch)) {
+      return { producerId: takeProducerId(), producerEpoch: 0, lastProducerEpoch: last };
+    }
+    return { producerId, producerEpoch: producerEpoch + 1, lastProducerEpoch: last };
+  }
+  // The answer to the same request was lost.
+  if (current.producerEpoch === lastProducerEpoch) return { producerId, producerEpoch, lastProducerEpoch };
+  return undefined;
+}

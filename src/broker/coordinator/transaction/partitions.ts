@@ -1,0 +1,49 @@
+/** AddPartitionsToTxn and AddOffsetsToTxn, and the check whether partitions belong to a transaction (KIP-890). */
+import type { ErrorName } from '../../../../protocol/errors.ts';
+import {
+  concurrentTransactions,
+  type DecisionContext,
+  producerFenced,
+  type TransactionDecision,
+  unknownProducerId,
+} from './decision.ts';
+import type { AddPartitionsRequest, PartitionsRequest, TransactionalProducer } from './requests.ts';
+import { includesAll, isEnding, type Transaction, withPartitions } from './transaction.ts';
+
+/** @throws INVALID_PRODUCER_ID_MAPPING, PRODUCER_FENCED, CONCURRENT_TRANSACTIONS */
+export function addPartitions(
+  known: Transaction | undefined,
+  request: AddPartitionsRequest,
+  { nowMs }: DecisionContext,
+): TransactionDecision<void> {
+  const { transactionalId, partitions, transactionVersion } = request;
+  // Checked first: the producer may already have the identity that it gets when the previous transaction has ended.
+  if (known !== undefined && isEnding(known)) throw concurrentTransactions(transactionalId);
+  const transaction = checkedProducer(known, request);
+  if (transaction.state === 'ONGOING' && includesAll(transaction.partitions, partitions)) {
+    return { next: null, response: undefined };
+  }
+  return { next: withPartitions(transaction, partitions, transactionVersion, nowMs), response: undefined };
+}
+
+/**
+ * For each partition NONE, or TRANSACTION_ABORTABLE if it is not part of the transaction.
+ * @throws INVALID_PRODUCER_ID_MAPPING, PRODUCER_FENCED, CONCURRENT_TRANSACTIONS
+ */
+export function verifyPartitions(known: Transaction | undefined, request: PartitionsRequest): ErrorName[] {
+  const transaction = checkedProducer(known, request);
+  if (isEnding(transaction)) throw concurrentTransactions(request.transactionalId);
+  return request.partitions.map((each) =>
+    includesAll(transaction.partitions, [each]) ? 'NONE' : 'TRANSACTION_ABORTABLE',
+  );
+}
+
+/** @throws INVALID_PRODUCER_ID_MAPPING, PRODUCER_FENCED */
+export function checkedProducer(
+  transaction: Transaction | undefined,
+  { transactionalId, producerId, producerEpoch }: TransactionalProducer,
+): Transaction {
+  if (transaction?.producerId !== producerId) throw unknownProducerId(transactionalId);
+  if (transaction.producerEpoch !== producerEpoch) throw producerFenced(transactionalId);
+  return transaction;
+}

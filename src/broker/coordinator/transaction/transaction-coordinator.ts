@@ -1,0 +1,342 @@
+/**
+ * The transactions whose state is in partitions of __transaction_state that this broker leads. Methods reject with a
+ * `KafkaError` if the whole request fails.
+ */
+
+import { type ErrorName, KafkaError } from '../../../../protocol/errors.ts';
+import type { Scheduler } from '../../../common/async/scheduler.ts';
+import { partitionForKey } from '../../../common/collections/java-hash.ts';
+import type { Clock } from '../../../common/platform/clock.ts';
+import type { Logger } from '../../../common/platform/logging/logger.ts';
+import { TRANSACTION_STATE_TOPIC } from '../../config/system-topics.ts';
+import type { MetadataImage } from '../../metadata/image/image.ts';
+import type { Coordinator } from '../coordinators.ts';
+import { CoordinatorRuntime } from '../runtime/coordinator-runtime.ts';
+import { asCoordinatorError, fulfilled, toCoordinatorError } from '../runtime/errors.ts';
+import type { PartitionWriter } from '../runtime/partition-writer.ts';
+import type { WriteOperation } from '../runtime/shard.ts';
+import type { StateBudget } from '../runtime/state-budget.ts';
+import type { TransactionCoordinatorConfig } from './config.ts';
+import { concurrentTransactions, type DecisionContext, type TransactionDecision } from './decision.ts';
+import { endTransaction } from './end-transaction.ts';
+import { type MarkerChannel, TransactionEndings } from './endings.ts';
+import { checkInitRequest, fence, initProducerId } from './init-producer-id.ts';
+import { listTransactions, matching, summarize } from './listings.ts';
+import { addPartitions, verifyPartitions } from './partitions.ts';
+import type {
+  AddPartitionsRequest,
+  DescribedTransaction,
+  EndTransactionRequest,
+  InitProducerIdRequest,
+  PartitionsRequest,
+  ProducerIdentity,
+  TransactionFilter,
+  TransactionList,
+  TransactionSummary,
+} from './requests.ts';
+import { isStateName, STATES } from './states.ts';
+import { completed, isEnding, isEpochExhausted, partitionList, type Transaction } from './transaction.ts';
+import { type TransactionRecord, transactionRecordSerde } from './transaction-records.ts';
+import { TransactionShard } from './transaction-shard.ts';
+import { TransactionUpkeep } from './upkeep.ts';
+
+export interface TransactionCoordinatorOptions {
+  readonly writer: PartitionWriter;
+  readonly clock: Clock;
+  readonly scheduler: Scheduler;
+  readonly image: () => MetadataImage;
+  readonly logger: Logger;
+  readonly config: TransactionCoordinatorConfig;
+  readonly budget: StateBudget;
+  /** The number of partitions of __transaction_state. */
+  readonly numPartitions: () => number;
+  /** The finalized transaction.version. */
+  readonly transactionVersion: () => number;
+  readonly producerIds: {
+    /** Resolves when `take` can return an id. */
+    reserve(): Promise<void>;
+    /** Throws COORDINATOR_LOAD_IN_PROGRESS if there is none. */
+    take(): number;
+  };
+  readonly markers: MarkerChannel;
+}
+
+/** How long a record may take to be committed. Kafka waits as long as the transaction may last. */
+const WRITE_TIMEOUT_MS = 30_000;
+
+export class TransactionCoordinator implements Coordinator {
+  readonly #options: TransactionCoordinatorOptions;
+  readonly #runtime: CoordinatorRuntime<TransactionShard, TransactionRecord>;
+  readonly #endings: TransactionEndings;
+  readonly #upkeep: TransactionUpkeep;
+
+  constructor(options: TransactionCoordinatorOptions) {
+    const { writer, clock, scheduler, image, logger, config, markers, transactionVersion } = options;
+    this.#options = options;
+    this.#runtime = new CoordinatorRuntime({
+      writer,
+      clock,
+      scheduler,
+      image,
+      logger,
+      topic: TRANSACTION_STATE_TOPIC,
+      serde: transactionRecordSerde(transactionVersion),
+      budget: options.budget,
+      buildShard: (ports) => new TransactionShard(ports, (shard) => this.#continueEndings(shard)),
+      // Requests that arrive while a batch is written share the next one.
+      appendLingerMs: 0,
+      writeTimeoutMs: WRITE_TIMEOUT_MS,
+      compression: 'none',
+      loadBufferBytes: config.loadBufferBytes,
+      afterQueuedWork: (callback) => clock.nextTurn(callback),
+    });
+    this.#endings = new TransactionEndings({
+      clock,
+      logger,
+      markers,
+      coordinatorEpoch: (transactionalId) => this.#runtime.leaderEpoch(this.partitionFor(transactionalId)),
+      complete: (...ending) => this.#complete(...ending),
+    });
+    this.#upkeep = new TransactionUpkeep({
+      clock,
+      logger,
+      config,
+      runtime: this.#runtime,
+      abort: (transactionalId, transaction) => this.#abort(transactionalId, transaction),
+    });
+  }
+
+  /** The partition of __transaction_state that holds an id. */
+  partitionFor(transactionalId: string): number {
+    return partitionForKey(transactionalId, this.#options.numPartitions());
+  }
+
+  elect(partition: number, leaderEpoch: number): Promise<void> {
+    this.#upkeep.begin();
+    return this.#runtime.elect(partition, leaderEpoch);
+  }
+
+  resign(partition: number, leaderEpoch: number | null): void {
+    this.#runtime.resign(partition, leaderEpoch);
+  }
+
+  /** Transactions end without markers in partitions that no longer exist. */
+  async topicsChanged(): Promise<void> {}
+
+  /**
+   * The producer's identity. Rejects with CONCURRENT_TRANSACTIONS if it has to abort an open transaction first; the
+   * producer then tries again.
+   * @param payer the client that is charged for a new transactional ID (`StateBudget`)
+   */
+  async initProducerId(request: InitProducerIdRequest, payer?: string): Promise<ProducerIdentity> {
+    const { transactionalId } = request;
+    requireId(transactionalId);
+    checkInitRequest(request, this.#options.config);
+    await this.#options.producerIds.reserve();
+    const producer = await this.#decide(
+      'init-producer-id',
+      transactionalId,
+      (transaction, context) => initProducerId(transaction, request, context),
+      payer,
+    );
+    if (producer === null) throw concurrentTransactions(transactionalId);
+    return producer;
+  }
+
+  /**
+   * Resolves when the partitions are part of the transaction, which begins with the first ones. The markers of the
+   * previous transaction may still be on their way. The request waits for them as long as
+   * `add.partitions.to.txn.retry.backoff.max.ms` allows, and then rejects with CONCURRENT_TRANSACTIONS.
+   */
+  async addPartitions(request: AddPartitionsRequest): Promise<void> {
+    requireId(request.transactionalId);
+    return this.#decide('add-partitions', request.transactionalId, (transaction, context) =>
+      addPartitions(transaction, request, context),
+    );
+  }
+
+  /** Whether partitions belong to the producer's open transaction. Resolves with NONE or an error for each. */
+  async verifyPartitions(request: PartitionsRequest): Promise<ErrorName[]> {
+    const { transactionalId, partitions } = request;
+    try {
+      requireId(transactionalId);
+      return await this.#runtime.read(this.partitionFor(transactionalId), ({ transactions }, committed) =>
+        verifyPartitions(transactions.get(transactionalId, committed), request),
+      );
+    } catch (failure) {
+      const error = toCoordinatorError(failure);
+      return partitions.map(() => error);
+    }
+  }
+
+  /**
+   * Commits or aborts. Resolves when the decision is committed, before the markers are written, with the producer's
+   * identity for its next transaction: −1 for clients before transaction.version 2.
+   */
+  async endTransaction(request: EndTransactionRequest): Promise<ProducerIdentity> {
+    requireId(request.transactionalId);
+    if (isEpochExhausted(request.producerEpoch)) await this.#options.producerIds.reserve();
+    return this.#decide('end-transaction', request.transactionalId, (transaction, context) =>
+      endTransaction(transaction, request, context),
+    );
+  }
+
+  /** The transactional ids that this broker coordinates. */
+  async list(filter: TransactionFilter): Promise<TransactionList> {
+    const unknownStates = filter.states.filter((name) => !isStateName(name));
+    const matches = matching(filter, this.#options.clock.now());
+    const outcomes = await Promise.allSettled(
+      this.#runtime.readAll((shard, committed) => listTransactions(shard, matches, committed)),
+    );
+    const transactions = outcomes.flatMap((outcome) => {
+      if (outcome.status === 'fulfilled') return outcome.value;
+      // If a partition moves away meanwhile, its new broker lists the ids.
+      if (toCoordinatorError(outcome.reason) === 'NOT_COORDINATOR') return [];
+      throw outcome.reason;
+    });
+    return { transactions, unknownStates };
+  }
+
+  /** The state of all partitions that are loaded. */
+  async summary(): Promise<TransactionSummary> {
+    const found = await fulfilled(this.#runtime.readAll(({ transactions }) => [...transactions.values()]));
+    return summarize(found.flat(), this.#options.clock.now());
+  }
+
+  /** Rejects with TRANSACTIONAL_ID_NOT_FOUND. */
+  async describe(transactionalId: string): Promise<DescribedTransaction> {
+    requireId(transactionalId);
+    const transaction = await this.#runtime.read(this.partitionFor(transactionalId), ({ transactions }, committed) =>
+      transactions.get(transactionalId, committed),
+    );
+    if (transaction === undefined) {
+      throw new KafkaError('TRANSACTIONAL_ID_NOT_FOUND', `there is no transactional id ${transactionalId}`);
+    }
+    const { producerId, producerEpoch, state, timeoutMs, startMs, partitions } = transaction;
+    const waiting = isEnding(transaction) ? this.#endings.waiting(transactionalId) : undefined;
+    return {
+      transactionalId,
+      producerId,
+      producerEpoch,
+      transactionState: STATES[state].name,
+      transactionTimeoutMs: timeoutMs,
+      transactionStartTimeMs: startMs,
+      partitions: waiting ?? partitionList(partitions),
+    };
+  }
+
+  sendWaitersAway(): void {
+    this.#runtime.stopWaiting();
+  }
+
+  shutdown(): void {
+    this.#upkeep.stop();
+    this.#endings.close();
+    this.#runtime.close();
+  }
+
+  /** Decides a request. If markers of the previous transaction are missing, waits for them first. */
+  async #decide<T>(
+    name: string,
+    transactionalId: string,
+    operation: (transaction: Transaction | undefined, context: DecisionContext) => TransactionDecision<T>,
+    payer?: string,
+  ): Promise<T> {
+    await this.#endings.ended(transactionalId, this.#options.config.markerWaitMaxMs);
+    try {
+      return await this.#write(name, transactionalId, operation, payer);
+    } catch (failure) {
+      throw asCoordinatorError(failure);
+    }
+  }
+
+  #write<T>(
+    name: string,
+    transactionalId: string,
+    operation: (transaction: Transaction | undefined, context: DecisionContext) => TransactionDecision<T>,
+    payer?: string,
+  ): Promise<T> {
+    const decide: WriteOperation<TransactionShard, TransactionRecord, T> = (shard) => {
+      const { next, response } = operation(shard.transactions.get(transactionalId), this.#context());
+      if (next === null) return { records: [], response };
+      shard.checkBudget(transactionalId, next);
+      return {
+        records: [{ transactionalId, transaction: next }],
+        response,
+        onCompleted: isEnding(next) ? (error) => this.#onDecided(transactionalId, next, error) : undefined,
+      };
+    };
+    return this.#runtime.write(name, this.partitionFor(transactionalId), decide, payer);
+  }
+
+  #context(): DecisionContext {
+    const { clock, transactionVersion, producerIds } = this.#options;
+    return {
+      nowMs: clock.now(),
+      transactionVersion: transactionVersion(),
+      takeProducerId: () => producerIds.take(),
+    };
+  }
+
+  #onDecided(transactionalId: string, transaction: Transaction, error: KafkaError | null): void {
+    if (error === null) this.#endings.begin(transactionalId, transaction);
+    // The record may still be committed.
+    else if (error.error === 'REQUEST_TIMED_OUT') void this.#endWhenCommitted(transactionalId, transaction);
+  }
+
+  /** A new leader ends the transactions that the previous one has decided. */
+  #continueEndings({ transactions }: TransactionShard): void {
+    for (const [transactionalId, transaction] of transactions.entries()) {
+      if (isEnding(transaction)) void this.#endWhenCommitted(transactionalId, transaction);
+    }
+  }
+
+  async #endWhenCommitted(transactionalId: string, transaction: Transaction): Promise<void> {
+    for (;;) {
+      try {
+        // Without records, the write waits for those before it.
+        const isCurrent = await this.#runtime.write(
+          'await-decision',
+          this.partitionFor(transactionalId),
+          ({ transactions }) => ({ records: [], response: transactions.get(transactionalId) === transaction }),
+        );
+        if (isCurrent) this.#endings.begin(transactionalId, transaction);
+        return;
+      } catch (failure) {
+        // Other errors mean that the record is lost, or that another broker coordinates the id.
+        if (!(failure instanceof KafkaError) || failure.error !== 'REQUEST_TIMED_OUT') return;
+      }
+    }
+  }
+
+  /** With another producer id, the next transaction cannot mix with later ones that this coordinator does not know. */
+  async #complete(transactionalId: string, transaction: Transaction, isOutdated: boolean): Promise<void> {
+    try {
+      if (isOutdated) await this.#options.producerIds.reserve();
+      await this.#write('complete-transaction', transactionalId, (current, { nowMs, takeProducerId }) => {
+        if (current !== transaction) return { next: null, response: undefined };
+        const producer = isOutdated ? { producerId: takeProducerId(), producerEpoch: 0 } : undefined;
+        return { next: completed(transaction, nowMs, producer), response: undefined };
+      });
+      if (!isOutdated) return;
+      const { producerId } = transaction;
+      this.#options.logger.warn(
+        { transactionalId, producerId },
+        'records of __transaction_state were lost, so the transactional id gets a new producer id; kafka-transactions find-hanging shows whether transactions of the old one are still open',
+      );
+    } catch (failure) {
+      throw asCoordinatorError(failure);
+    }
+  }
+
+  async #abort(transactionalId: string, transaction: Transaction): Promise<boolean> {
+    if (isEpochExhausted(transaction.producerEpoch)) await this.#options.producerIds.reserve();
+    return this.#write('abort-late-transaction', transactionalId, (current, context) =>
+      current === transaction ? { next: fence(transaction, context), response: true } : { next: null, response: false },
+    );
+  }
+}
+
+function requireId(transactionalId: string): void {
+  if (transactionalId === '') throw new KafkaError('INVALID_REQUEST', 'the transactional id is empty');
+}

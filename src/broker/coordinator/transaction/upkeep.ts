@@ -1,0 +1,94 @@
+/** Finds transactions that are open for longer than their time-out, and ids that nobody has used for a long time. */
+import { BackgroundTasks } from '../../../common/async/background-tasks.ts';
+import type { Clock } from '../../../common/platform/clock.ts';
+import type { Logger } from '../../../common/platform/logging/logger.ts';
+import type { CoordinatorRuntime } from '../runtime/coordinator-runtime.ts';
+import { fulfilled } from '../runtime/errors.ts';
+import type { TransactionCoordinatorConfig } from './config.ts';
+import { STATES } from './states.ts';
+import { NO_TIMEOUT, type Transaction } from './transaction.ts';
+import type { TransactionRecord } from './transaction-records.ts';
+import type { TransactionShard } from './transaction-shard.ts';
+
+export interface UpkeepOptions {
+  readonly runtime: CoordinatorRuntime<TransactionShard, TransactionRecord>;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly config: TransactionCoordinatorConfig;
+  /** Aborts a transaction and fences its producer. Resolves with false if its state has changed meanwhile. */
+  readonly abort: (transactionalId: string, transaction: Transaction) => Promise<boolean>;
+}
+
+/** If many producers die together, the log names only the first ones. */
+const MOST_NAMED = 10;
+
+export class TransactionUpkeep {
+  readonly #options: UpkeepOptions;
+  readonly #tasks: BackgroundTasks;
+  #hasBegun = false;
+
+  constructor(options: UpkeepOptions) {
+    this.#options = options;
+    this.#tasks = new BackgroundTasks(options.clock, options.logger);
+  }
+
+  /** Begins the periodic checks. A broker without transactions needs none. */
+  begin(): void {
+    if (this.#hasBegun) return;
+    this.#hasBegun = true;
+    const { timeoutCheckIntervalMs, expiryCheckIntervalMs } = this.#options.config;
+    this.#tasks.every(timeoutCheckIntervalMs, 'the search for late transactions', () => this.#abortLate());
+    this.#tasks.every(expiryCheckIntervalMs, 'the removal of expired transactional ids', () => this.#expire());
+  }
+
+  stop(): void {
+    this.#hasBegun = true;
+    this.#tasks.stop();
+  }
+
+  async #abortLate(): Promise<void> {
+    const { runtime, clock, logger, abort } = this.#options;
+    const nowMs = clock.now();
+    const late = await fulfilled(
+      runtime.readAll(({ transactions }) =>
+        [...transactions.entries()].filter(([, transaction]) => isLate(transaction, nowMs)),
+      ),
+    );
+    const aborted: object[] = [];
+    const attempts = late.flat().map(async ([transactionalId, transaction]) => {
+      const { producerId, producerEpoch, timeoutMs } = transaction;
+      if (await abort(transactionalId, transaction)) {
+        aborted.push({ transactionalId, producerId, producerEpoch, timeoutMs });
+      }
+    });
+    const failed = (await Promise.allSettled(attempts)).find((outcome) => outcome.status === 'rejected');
+    if (aborted.length > 0) {
+      const fields = { count: aborted.length, transactions: aborted.slice(0, MOST_NAMED) };
+      logger.warn(fields, 'aborted transactions that were open for longer than their time-out');
+    }
+    if (failed !== undefined) {
+      logger.warn({ err: failed.reason }, 'aborting transactions that exceeded their time-out failed; retrying');
+    }
+  }
+
+  async #expire(): Promise<void> {
+    const { runtime, clock, config, logger } = this.#options;
+    const beforeMs = clock.now() - config.idExpirationMs;
+    const removed = await fulfilled(
+      runtime.writeAll('expire-transactional-ids', ({ transactions }) => {
+        const records: TransactionRecord[] = [];
+        for (const [transactionalId, { state, updatedMs }] of transactions.entries()) {
+          if (STATES[state].isIdle && updatedMs <= beforeMs) records.push({ transactionalId, transaction: null });
+        }
+        return { records, response: records.length, isDivisible: true };
+      }),
+    );
+    const tombstones = removed.reduce((sum, count) => sum + count, 0);
+    if (tombstones > 0) logger.info({ tombstones }, 'removed expired transactional ids');
+  }
+}
+
+/** Two-phase commits have no time-out. */
+function isLate({ state, startMs, timeoutMs }: Transaction, nowMs: number): boolean {
+  return state === 'ONGOING' && timeoutMs !== NO_TIMEOUT && startMs + timeoutMs < nowMs;
+}

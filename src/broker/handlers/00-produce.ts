@@ -1,0 +1,345 @@
+/**
+ * Produce (KIP-98, KIP-516). Kafka serves versions 3–13 but advertises 0–13, because librdkafka needs that
+ * (KAFKA-18659). Versions 0–2 are answered with UNSUPPORTED_VERSION.
+ */
+import { ErrorCode, type ErrorName, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
+import { BATCH_HEADER_BYTES, LOG_OVERHEAD_BYTES } from '../../../protocol/records/batch.ts';
+import { produceRequest, produceResponse } from '../../../protocol/schema/00-produce.ts';
+import type { Decoded, Encodable } from '../../../protocol/schema/table.ts';
+import { SyncPromise } from '../../common/async/sync-promise.ts';
+import { isInternalTopic } from '../config/system-topics.ts';
+import { InvalidRecordError } from '../log/appends/invalid-record-error.ts';
+import type { AppendInfo, AppendListener, TransactionRules } from '../log/log.ts';
+import { AclOperation } from '../metadata/image/acls.ts';
+import type { Leader, UncommittedAppend } from '../replication/leader.ts';
+import type { Partition } from '../replication/partition.ts';
+import { checkTopicAccess } from './access/access.ts';
+import type { BrokerContext } from './context.ts';
+import { CloseConnection, handler } from './handler.ts';
+import { poolClientOf, type RequestContext } from './request-context.ts';
+import { leaderHint, nodeEndpointsOf } from './shared/leader-hint.ts';
+import {
+  checkTransaction,
+  isTransactional,
+  producerError,
+  transactionalWrite,
+} from './shared/transactional-produce.ts';
+
+const ALL_IN_SYNC = -1;
+/**
+ * The key under which requests wait for followers. The leaders call them back, so only a time-out or a stop ends the
+ * wait here.
+ */
+const FOLLOWERS = ['followers'];
+const FIRST_SERVED_VERSION = 3;
+const FIRST_ZSTD_VERSION = 7;
+const FIRST_VERSION_WITH_LEADER_HINTS = 10;
+const FIRST_VERSION_WITH_TOPIC_IDS = 13;
+const ZSTD = 4;
+/** The position of the lower byte of a batch's attributes, behind base offset, length, leader epoch, magic and CRC. */
+const ATTRIBUTES_LOW_BYTE = 22;
+
+/** The only client that may write to internal topics, as in Kafka. */
+const ADMIN_CLIENT_ID = '__admin_client';
+const BATCH_LENGTH = 8;
+const MAGIC = 16;
+/** Errors for which Kafka omits the log start offset. Other errors of the log include it. */
+const WITHOUT_LOG_START: ReadonlySet<ErrorName> = new Set<ErrorName>([
+  'UNKNOWN_TOPIC_OR_PARTITION',
+  'NOT_LEADER_OR_FOLLOWER',
+  'MESSAGE_TOO_LARGE',
+  'CORRUPT_MESSAGE',
+  'KAFKA_STORAGE_ERROR',
+]);
+
+type Request = Decoded<typeof produceRequest>;
+type Topic = Request['topicData'][number];
+type PartitionAnswer = NonNullable<
+  NonNullable<Encodable<typeof produceResponse>['responses']>[number]['partitionResponses']
+>[number] & { readonly errorCode: number };
+
+export const produce = handler({
+  request: { ...produceRequest, versions: '0-13' },
+  response: { ...produceResponse, versions: '0-13' },
+  access: 'byHandler',
+  releasesFrame: true,
+  pieces: [{ entries: ['topicData', 'partitionData'], answers: ['responses', 'partitionResponses'] }],
+
+  handle(request, context, broker) {
+    context.quota?.produced();
+    if (request.acks === 0) context.quota?.exempt();
+    if (context.apiVersion < FIRST_SERVED_VERSION) {
+      throw new KafkaError(
+        'UNSUPPORTED_VERSION',
+        `Produce version ${context.apiVersion} is not supported; 3 to 13 are`,
+      );
+    }
+    if (request.acks < -1 || request.acks > 1) {
+      throw new KafkaError('INVALID_REQUIRED_ACKS', `acks is ${request.acks}; −1, 0 and 1 are allowed`);
+    }
+    checkTransaction(request, context, broker);
+    return new RunningProduce(request, context, broker).start();
+  },
+
+  failed(request, error) {
+    if (request.acks === 0) throw new CloseConnection(`produce with acks=0 failed: ${error.message}`, { cause: error });
+    return {
+      responses: request.topicData.map(({ name, topicId, partitionData }) => ({
+        name,
+        topicId,
+        partitionResponses: partitionData.map(({ index }) => failure(index, error)),
+      })),
+    };
+  },
+});
+
+/** A running Produce request. It is settled with its last append. */
+class RunningProduce extends SyncPromise<Encodable<typeof produceResponse> | null> {
+  readonly request: Request;
+  readonly context: RequestContext;
+  readonly broker: BrokerContext;
+  readonly #appends: PartitionProduce[] = [];
+  #unanswered = 0;
+  #hasFailures = false;
+  /** Set as soon as an append waits for followers. */
+  #stopWaiting: (() => void) | undefined;
+  /** Why no append waits for followers any more. */
+  #givenUp: KafkaError | undefined;
+
+  constructor(request: Request, context: RequestContext, broker: BrokerContext) {
+    super();
+    this.request = request;
+    this.context = context;
+    this.broker = broker;
+  }
+
+  /**
+   * All appends start before this returns, so that requests of a connection keep their order in the log. The first ones
+   * of a transaction may wait, but those of a producer keep their order.
+   */
+  start(): this {
+    for (const topic of this.request.topicData) {
+      for (const { index } of topic.partitionData) this.#appends.push(new PartitionProduce(this, topic, index));
+    }
+    let next = 0;
+    this.#unanswered = this.#appends.length + 1;
+    for (const { partitionData } of this.request.topicData) {
+      for (const { records } of partitionData) this.#appends[next++]!.start(records);
+    }
+    this.answered();
+    return this;
+  }
+
+  /** Lets the append wait for followers, at most as long as the request allows. */
+  awaitFollowers(waiting: PartitionProduce): void {
+    if (this.#givenUp !== undefined) waiting.giveUp(this.#givenUp);
+    this.#stopWaiting ??= this.broker.parked.park({
+      operation: 'Produce',
+      keys: FOLLOWERS,
+      timeoutMs: this.request.timeoutMs,
+      isSatisfied: () => false,
+      complete: (isStopping) => {
+        this.#givenUp = isStopping
+          ? new KafkaError('NOT_LEADER_OR_FOLLOWER', 'the broker stops before the in-sync replicas have the records')
+          : new KafkaError('REQUEST_TIMED_OUT', 'the in-sync replicas did not get the records in time');
+        for (const append of this.#appends) append.giveUp(this.#givenUp);
+      },
+    });
+  }
+
+  /** An append has finished. */
+  answered(): void {
+    if (--this.#unanswered > 0) return;
+    this.#stopWaiting?.();
+    const failures = this.#hasFailures ? this.#failures() : [];
+    if (this.request.acks !== 0) {
+      this.resolve(this.#response(failures));
+    } else if (failures.length === 0) {
+      this.resolve(null);
+    } else {
+      // With acks=0 the client notices an error only by the closed connection.
+      this.reject(new CloseConnection(`produce with acks=0 failed: ${failures[0]?.errorMessage}`));
+    }
+  }
+
+  /** An append has failed. */
+  failed(): void {
+    this.#hasFailures = true;
+    this.answered();
+  }
+
+  #failures(): PartitionAnswer[] {
+    return this.#appends.map(({ answer }) => answer!).filter(({ errorCode }) => errorCode !== ErrorCode.NONE);
+  }
+
+  #response(failures: readonly PartitionAnswer[]): Encodable<typeof produceResponse> {
+    const nodeEndpoints = failures.length > 0 ? nodeEndpointsOf(failures, this.context, this.broker) : [];
+    let next = 0;
+    const responses = this.request.topicData.map(({ name, topicId, partitionData }) => ({
+      name,
+      topicId,
+      partitionResponses: partitionData.map(() => this.#appends[next++]!.answer!),
+    }));
+    return { responses, nodeEndpoints };
+  }
+}
+
+/** The part of a request for one partition. */
+class PartitionProduce implements AppendListener, UncommittedAppend {
+  answer: PartitionAnswer | undefined;
+  readonly #produce: RunningProduce;
+  readonly #topic: Topic;
+  readonly #index: number;
+  #partition: Partition | undefined;
+  #reachedLog = false;
+  /** The leader that reports when the append is committed (acks=all). */
+  #leader: Leader | undefined;
+  #appended: AppendInfo | undefined;
+
+  constructor(produce: RunningProduce, topic: Topic, index: number) {
+    this.#produce = produce;
+    this.#topic = topic;
+    this.#index = index;
+  }
+
+  get client(): string {
+    return poolClientOf(this.#produce.context);
+  }
+
+  start(records: Buffer | null): void {
+    const { context, broker } = this.#produce;
+    try {
+      const topic = this.#topicName();
+      if (topic === undefined) {
+        throw new KafkaError('UNKNOWN_TOPIC_ID', `there is no topic with id ${this.#topic.topicId}`);
+      }
+      checkTopicAccess(broker, context, AclOperation.WRITE, topic);
+      this.#partition = broker.replicas.get({ topic, partition: this.#index });
+      if (isInternalTopic(topic) && context.clientId !== ADMIN_CLIENT_ID) {
+        throw new KafkaError('INVALID_TOPIC_EXCEPTION', `${topic} is the broker's own topic`);
+      }
+      if (records === null) throw new KafkaError('INVALID_RECORD', 'a produce request needs a record batch');
+      checkBatch(records, context.apiVersion);
+      if (isTransactional(records)) this.#appendInTransaction(this.#partition, records);
+      else this.#append(this.#partition, records);
+    } catch (thrown) {
+      this.refused(thrown);
+    }
+  }
+
+  /** Appends when the coordinator knows that the partition belongs to the transaction. */
+  #appendInTransaction(partition: Partition, records: Buffer): void {
+    const { request, context, broker } = this.#produce;
+    const { apiVersion } = context;
+    const writes = broker.transactionalWrites;
+    writes.admit(partition, transactionalWrite(records, request.transactionalId!, apiVersion), {
+      verified: () => this.#append(partition, records, writes.rules),
+      refused: (error) => this.refused(producerError(error, apiVersion)),
+    });
+  }
+
+  #append(partition: Partition, records: Buffer, rules?: TransactionRules): void {
+    try {
+      this.#reachedLog = true;
+      partition.traffic.produces++;
+      if (this.#produce.request.acks === ALL_IN_SYNC) {
+        this.#leader = partition.leader;
+        this.#leader.checkEnoughInSync();
+      }
+      partition.startAppend(records, 'client', this, rules);
+    } catch (thrown) {
+      this.refused(thrown);
+    }
+  }
+
+  appended(info: AppendInfo): void {
+    this.#appended = info;
+    if (this.#leader === undefined) {
+      this.committed();
+      return;
+    }
+    this.#leader.whenCommitted(this);
+    if (this.answer === undefined) this.#produce.awaitFollowers(this);
+  }
+
+  get endOffset(): number {
+    return this.#appended!.lastOffset + 1;
+  }
+
+  committed(): void {
+    const { baseOffset, logAppendTimeMs, logStartOffset } = this.#appended!;
+    this.answer = { index: this.#index, errorCode: ErrorCode.NONE, baseOffset, logAppendTimeMs, logStartOffset };
+    this.#produce.answered();
+  }
+
+  /** Does nothing unless the append waits for followers. */
+  giveUp(error: KafkaError): void {
+    if (this.#appended === undefined || this.answer !== undefined) return;
+    this.#leader?.forget(this);
+    this.refused(error);
+  }
+
+  refused(thrown: unknown): void {
+    const { context, broker } = this.#produce;
+    const error = toKafkaError(thrown);
+    if (this.#reachedLog) this.#partition!.traffic.failedProduces++;
+    if (error.error === 'UNKNOWN_SERVER_ERROR') {
+      broker.logger.error({ err: thrown, topic: this.#topicName(), partition: this.#index }, 'append failed');
+    }
+    const tellsLogStart = this.#reachedLog && !WITHOUT_LOG_START.has(error.error);
+    const logStartOffset = tellsLogStart ? (this.#partition?.log.logStartOffset ?? -1) : -1;
+    const isHintServed = context.apiVersion >= FIRST_VERSION_WITH_LEADER_HINTS;
+    const place = { topic: this.#topicName(), partition: this.#index };
+    const hint = isHintServed ? leaderHint(error, place, broker) : {};
+    this.answer = { ...failure(this.#index, error), logStartOffset, ...this.#place(), ...hint };
+    this.#produce.failed();
+  }
+
+  /** The position of the records in the log, even if they are not committed. */
+  #place(): Partial<Omit<AppendInfo, 'lastOffset' | 'isDuplicate'>> {
+    if (this.#appended === undefined) return {};
+    const { baseOffset, logAppendTimeMs, logStartOffset } = this.#appended;
+    return { baseOffset, logAppendTimeMs, logStartOffset };
+  }
+
+  #topicName(): string | undefined {
+    const { context, broker } = this.#produce;
+    if (context.apiVersion < FIRST_VERSION_WITH_TOPIC_IDS) return this.#topic.name;
+    return broker.image().topicsById.get(this.#topic.topicId)?.name;
+  }
+}
+
+/** Checks that depend on the request, not on the log. The log checks the rest of the batch. */
+function checkBatch(records: Buffer, apiVersion: number): void {
+  if (records.length < BATCH_HEADER_BYTES) throw new KafkaError('INVALID_RECORD', 'the records are not a record batch');
+  const sizeInBytes = LOG_OVERHEAD_BYTES + records.readInt32BE(BATCH_LENGTH);
+  if (sizeInBytes >= BATCH_HEADER_BYTES) {
+    if (sizeInBytes !== records.length) {
+      throw new KafkaError('INVALID_RECORD', 'a produce request must have exactly one record batch for each partition');
+    }
+    const magic = records[MAGIC];
+    if (magic === 0 || magic === 1)
+      throw new KafkaError('INVALID_RECORD', `the record batch has magic ${magic}; only 2 is supported`);
+  }
+  const attributes = records[ATTRIBUTES_LOW_BYTE] ?? 0;
+  if ((attributes & 0x07) === ZSTD && apiVersion < FIRST_ZSTD_VERSION) {
+    throw new KafkaError(
+      'UNSUPPORTED_COMPRESSION_TYPE',
+      `zstd needs Produce version 7 or later; the request has version ${apiVersion}`,
+    );
+  }
+}
+
+function failure(index: number, error: KafkaError): PartitionAnswer {
+  return {
+    index,
+    errorCode: error.errorCode,
+    baseOffset: -1,
+    logAppendTimeMs: -1,
+    errorMessage: error.message,
+    recordErrors:
+      error instanceof InvalidRecordError
+        ? error.recordErrors.map(({ batchIndex, message }) => ({ batchIndex, batchIndexErrorMessage: message }))
+        : [],
+  };
+}

@@ -1,0 +1,257 @@
+/** Fetch (KIP-74 limits, KIP-98 isolation, KIP-227 sessions, KIP-320 epochs, KIP-516 topic ids, KIP-595 divergence). */
+
+import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
+import { fetchRequest, fetchResponse } from '../../../protocol/schema/01-fetch.ts';
+import type { Decoded, Encodable } from '../../../protocol/schema/table.ts';
+import { ZERO_UUID } from '../../../protocol/wire/uuid-text.ts';
+import type { Isolation } from '../log/log.ts';
+import { AclOperation } from '../metadata/image/acls.ts';
+import { closestReplica } from '../replication/closest-replica.ts';
+import { Fetch, type FetchReads } from '../replication/fetch.ts';
+import { FOLLOWERS } from '../replication/fetch-memory.ts';
+import type { FetchContext } from '../replication/fetch-session.ts';
+import type { Partition } from '../replication/partition.ts';
+import { type FetchPartition, failedRead, type PartitionRead } from '../replication/partition-read.ts';
+import { checkTopicAccess, mayActAsNode, topicForbidden } from './access/access.ts';
+import type { BrokerContext } from './context.ts';
+import { handler } from './handler.ts';
+import { poolClientOf, type RequestContext } from './request-context.ts';
+import { hasZstdBatch } from './shared/fetch-compatibility.ts';
+import { leaderHint, nodeEndpointsOf } from './shared/leader-hint.ts';
+
+const FIRST_ZSTD_VERSION = 10;
+const FIRST_RACK_VERSION = 11;
+const FIRST_TOPIC_ID_VERSION = 13;
+const FIRST_LEADER_HINT_VERSION = 16;
+const READ_COMMITTED = 1;
+const CONSUMER_REPLICA_ID = -1;
+const PARTITION_BYTES = 60;
+const EMPTY = Buffer.alloc(0);
+
+type Request = Decoded<typeof fetchRequest>;
+type Answer = Encodable<typeof fetchResponse>;
+type PartitionAnswer = NonNullable<NonNullable<Answer['responses']>[number]['partitions']>[number];
+
+export const fetch = handler({
+  request: fetchRequest,
+  response: fetchResponse,
+  listeners: ['broker'],
+  access: 'byHandler',
+  pieces: [
+    {
+      entries: ['topics', 'partitions'],
+      answers: ['responses', 'partitions'],
+      // No broker has so many partitions. The answer comes at once, and there is no session.
+      fromElements: 20_000,
+      prepare: (request, share) => ({
+        ...request,
+        sessionId: 0,
+        sessionEpoch: -1,
+        forgottenTopicsData: [],
+        maxWaitMs: 0,
+        maxBytes: Math.ceil(request.maxBytes * share),
+      }),
+    },
+  ],
+
+  handle(request, context, broker) {
+    const session = broker.fetchSessions.context(sessionRequest(request, context, broker));
+    if (session.errorCode !== ErrorCode.NONE) return { errorCode: session.errorCode };
+    const { config } = broker;
+    const replicaId = replicaIdOf(request);
+    const quota = replicaId >= 0 && context.quota !== null && mayActAsNode(broker, context) ? null : context.quota;
+    const maxBytes = Math.min(request.maxBytes, config.fetchMaxBytes, quota?.maxFetchBytes ?? config.fetchMaxBytes);
+    const options = {
+      // `find` refuses followers without permission before anything is read.
+      client: replicaId < 0 ? poolClientOf(context) : FOLLOWERS,
+      maxWaitMs: replicaId < 0 ? Math.min(request.maxWaitMs, config.samsaFetchMaxWaitMs) : request.maxWaitMs,
+      minBytes: quota === null ? request.minBytes : Math.min(request.minBytes, maxBytes),
+      maxBytes,
+      isolation: isolationOf(request),
+      follower: replicaId < 0 ? undefined : { brokerId: replicaId, brokerEpoch: request.replicaState.replicaEpoch },
+      throttle: replicaId < 0 ? undefined : broker.replicas.throttles.leader,
+      readsAnyReplica: replicaId < 0 && context.apiVersion >= FIRST_RACK_VERSION,
+      closestReplica: closestReplicaTo(request, context, broker),
+      // Earlier versions do not support zstd, so their records must be checked in memory.
+      mayStayInFile: context.takesFiles && context.apiVersion >= FIRST_ZSTD_VERSION,
+      find: (wanted: FetchPartition) => partitionOf(wanted, replicaId, context, broker),
+    };
+    const reads = new Fetch(session.partitions, options, context, broker).start();
+    const answer = (found: FetchReads): Answer | null => {
+      if (found === null) return null;
+      const isThrottled = quota !== null && !quota.mayFetch(bytesOf(found));
+      return isThrottled ? { sessionId: session.sessionId } : answerOf(found, request, session, context, broker);
+    };
+    if (!(reads instanceof Fetch)) return answer(reads);
+    session.waits(() => reads.endWait());
+    return reads.then(answer);
+  },
+
+  failed(_request, error) {
+    return { errorCode: error.errorCode };
+  },
+});
+
+/** The records, and about what the answer takes for the partitions that have some. */
+function bytesOf(reads: readonly PartitionRead[]): number {
+  return reads.reduce((sum, { recordsBytes }) => sum + (recordsBytes === 0 ? 0 : recordsBytes + PARTITION_BYTES), 0);
+}
+
+/** Undefined if consumers read from leaders only. Earlier versions of the request have no rack. */
+function closestReplicaTo({ rackId: rack }: Request, { listenerName }: RequestContext, broker: BrokerContext) {
+  if (rack === '' || !broker.config.replicaSelectorClass) return undefined;
+  return (partition: Partition, fetchOffset: number) =>
+    closestReplica(partition, fetchOffset, { rack, listenerName }, broker.image().brokers);
+}
+
+/** The id of the fetching broker, or a negative one for consumers. */
+function replicaIdOf({ replicaId, replicaState }: Request): number {
+  return replicaState.replicaId !== CONSUMER_REPLICA_ID ? replicaState.replicaId : replicaId;
+}
+
+function isolationOf(request: Request): Isolation {
+  if (replicaIdOf(request) !== CONSUMER_REPLICA_ID) return 'logEnd';
+  return request.isolationLevel === READ_COMMITTED ? 'lastStable' : 'highWatermark';
+}
+
+function sessionRequest(request: Request, context: RequestContext, broker: BrokerContext) {
+  const usesTopicIds = context.apiVersion >= FIRST_TOPIC_ID_VERSION;
+  const nameOf = (topic: string, topicId: string): string | undefined =>
+    usesTopicIds ? broker.image().topicsById.get(topicId)?.name : topic;
+  const partitions: FetchPartition[] = [];
+  for (const { topic, topicId, partitions: wanted } of request.topics) {
+    const name = nameOf(topic, topicId);
+    for (const each of wanted) {
+      const { partition, fetchOffset, currentLeaderEpoch, lastFetchedEpoch, logStartOffset } = each;
+      partitions.push({
+        topic: name,
+        topicId,
+        partition,
+        fetchOffset,
+        maxBytes: each.partitionMaxBytes,
+        currentLeaderEpoch,
+        lastFetchedEpoch,
+        logStartOffset,
+      });
+    }
+  }
+  return {
+    sessionId: request.sessionId,
+    sessionEpoch: request.sessionEpoch,
+    usesTopicIds,
+    owner: () => (replicaIdOf(request) >= 0 && mayActAsNode(broker, context) ? FOLLOWERS : poolClientOf(context)),
+    partitions,
+    forgotten: request.forgottenTopicsData.flatMap(({ topic, topicId, partitions }) =>
+      partitions.map((partition) => ({ topic: nameOf(topic, topicId), topicId, partition })),
+    ),
+  };
+}
+
+function partitionOf(
+  wanted: FetchPartition,
+  replicaId: number,
+  context: RequestContext,
+  broker: BrokerContext,
+): Partition {
+  const isOfBroker = broker.listenerType === 'broker';
+  // Only brokers may fetch as replicas. They need no other permission.
+  if (isOfBroker && replicaId >= 0 && !mayActAsNode(broker, context))
+    throw topicForbidden(wanted.topic ?? wanted.topicId);
+  if (wanted.topic === undefined) {
+    wanted.topic = broker.image().topicsById.get(wanted.topicId)?.name;
+    if (wanted.topic === undefined)
+      throw new KafkaError('UNKNOWN_TOPIC_ID', `there is no topic with id ${wanted.topicId}`);
+  }
+  if (isOfBroker && replicaId < 0) checkTopicAccess(broker, context, AclOperation.READ, wanted.topic);
+  const partition = broker.replicas.get({ topic: wanted.topic, partition: wanted.partition });
+  if (wanted.topicId !== ZERO_UUID && partition.topicId !== wanted.topicId) {
+    throw new KafkaError(
+      'UNKNOWN_TOPIC_ID',
+      `${wanted.topic} was deleted and created again; ${wanted.topicId} is its old id`,
+    );
+  }
+  return partition;
+}
+
+function answerOf(
+  found: readonly PartitionRead[],
+  request: Request,
+  session: FetchContext,
+  context: RequestContext,
+  broker: BrokerContext,
+): Answer {
+  const reads = context.apiVersion < FIRST_ZSTD_VERSION ? found.map(withoutZstd) : found;
+  const { errorCode, sessionId, send } = session.settle(reads);
+  const responses: { topic: string; topicId: string; partitions: PartitionAnswer[] }[] = [];
+  const hints: PartitionAnswer[] = [];
+  const noneAborted = isolationOf(request) === 'lastStable' ? [] : null;
+  session.partitions.forEach((wanted, i) => {
+    const read = reads[i]!;
+    if (read.recordsBytes > 0) {
+      const { traffic } = read.partition!;
+      if (replicaIdOf(request) >= 0) {
+        const { leader: throttle } = broker.replicas.throttles;
+        if (throttle.concerns(read.partition!)) throttle.record(read.recordsBytes);
+        traffic.replicationBytesOut += read.recordsBytes;
+      } else {
+        traffic.fetches++;
+        traffic.bytesOut += read.recordsBytes;
+        broker.replicas.totalTraffic.bytesOut += read.recordsBytes;
+      }
+    }
+    if (!send[i]) return;
+    const { topicId, partition } = wanted;
+    const answer =
+      read.error === undefined
+        ? recordsAnswer(partition, read, noneAborted)
+        : errorAnswer(wanted, read.error, read.partition, context, broker);
+    if (answer.currentLeader !== undefined) hints.push(answer);
+    const last = responses.at(-1);
+    const topic = wanted.topic ?? '';
+    if (last !== undefined && last.topic === topic && last.topicId === topicId) last.partitions.push(answer);
+    else responses.push({ topic, topicId, partitions: [answer] });
+  });
+  const nodeEndpoints = hints.length > 0 ? nodeEndpointsOf(hints, context, broker) : [];
+  return { errorCode, sessionId, responses, nodeEndpoints };
+}
+
+function recordsAnswer(partitionIndex: number, read: PartitionRead, noneAborted: never[] | null): PartitionAnswer {
+  const { highWatermark, lastStableOffset, logStartOffset, divergingEpoch, preferredReadReplica } = read;
+  const { records, region, abortedTransactions } = read.data;
+  const answer: PartitionAnswer = {
+    partitionIndex,
+    highWatermark,
+    lastStableOffset,
+    logStartOffset,
+    abortedTransactions: abortedTransactions ?? noneAborted,
+    records: region === undefined ? records : [region],
+  };
+  if (preferredReadReplica !== undefined) return { ...answer, preferredReadReplica };
+  return divergingEpoch === undefined ? answer : { ...answer, divergingEpoch };
+}
+
+function errorAnswer(
+  wanted: FetchPartition,
+  error: KafkaError,
+  partition: Partition | undefined,
+  { apiVersion }: RequestContext,
+  broker: BrokerContext,
+): PartitionAnswer {
+  if (error.error === 'UNKNOWN_SERVER_ERROR')
+    broker.logger.error({ err: error.cause ?? error, ...wanted }, 'fetch failed');
+  return {
+    partitionIndex: wanted.partition,
+    errorCode: error.errorCode,
+    highWatermark: -1,
+    abortedTransactions: partition === undefined ? [] : null,
+    records: EMPTY,
+    ...(apiVersion < FIRST_LEADER_HINT_VERSION ? {} : leaderHint(error, wanted, broker)),
+  };
+}
+
+/** Clients without zstd support (KIP-110) get an error instead. */
+function withoutZstd(read: PartitionRead): PartitionRead {
+  if (!hasZstdBatch(read.data.records)) return read;
+  const error = new KafkaError('UNSUPPORTED_COMPRESSION_TYPE', 'zstd needs Fetch version 10 or later');
+  return failedRead(error, read.partition);
+}

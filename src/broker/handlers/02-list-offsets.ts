@@ -1,0 +1,169 @@
+/** ListOffsets (KIP-79, KIP-207, KIP-734 max timestamp, KIP-405 and KIP-1005 tiered offsets). */
+import { ErrorCode, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
+import { listOffsetsRequest, listOffsetsResponse } from '../../../protocol/schema/02-list-offsets.ts';
+import type { Decoded, Encodable } from '../../../protocol/schema/table.ts';
+import type { Isolation } from '../log/log.ts';
+import { AclOperation } from '../metadata/image/acls.ts';
+import type { Partition } from '../replication/partition.ts';
+import { checkTopicAccess } from './access/access.ts';
+import { handler } from './handler.ts';
+
+const LATEST = -1;
+const EARLIEST = -2;
+const MAX_TIMESTAMP = -3;
+const EARLIEST_LOCAL = -4;
+const LATEST_TIERED = -5;
+const EARLIEST_PENDING_UPLOAD = -6;
+const FIRST_VERSION_WITH_EPOCH = 4;
+const FIRST_NOT_AVAILABLE_VERSION = 5;
+const CONSUMER_REPLICA_ID = -1;
+/** The version in which each special timestamp was added. */
+const FIRST_VERSION: ReadonlyMap<number, number> = new Map([
+  [MAX_TIMESTAMP, 7],
+  [EARLIEST_LOCAL, 8],
+  [LATEST_TIERED, 9],
+  [EARLIEST_PENDING_UPLOAD, 11],
+]);
+
+type PartitionAnswer = NonNullable<
+  NonNullable<Encodable<typeof listOffsetsResponse>['topics']>[number]['partitions']
+>[number];
+
+const NOT_FOUND = { offset: -1, timestamp: -1n, leaderEpoch: -1 };
+
+export const listOffsets = handler({
+  request: listOffsetsRequest,
+  response: listOffsetsResponse,
+  access: 'byHandler',
+  pieces: [{ entries: ['topics', 'partitions'], answers: ['topics', 'partitions'] }],
+
+  async handle(request, context, broker) {
+    const isolation = isolationOf(request);
+    const duplicates = duplicatePartitions(request.topics);
+    const inTime = <T>({ log }: Partition, found: Promise<T>): Promise<T> => {
+      if (log.config.tiering === null) return found;
+      const timeoutMs = request.timeoutMs > 0 ? request.timeoutMs : broker.config.remoteListOffsetsRequestTimeoutMs;
+      return new Promise((resolve, reject) => {
+        const giveUp = (): void => reject(new KafkaError('REQUEST_TIMED_OUT', 'remote storage did not answer in time'));
+        const timer = broker.clock.after(timeoutMs, giveUp);
+        found.then(resolve, reject).then(() => timer.cancel());
+      });
+    };
+    const topics = await Promise.all(
+      request.topics.map(async ({ name, partitions }) => ({
+        name,
+        partitions: await Promise.all(
+          onePerPartition(partitions).map(
+            async ({ partitionIndex, currentLeaderEpoch, timestamp }): Promise<PartitionAnswer> => {
+              try {
+                if (duplicates.has(`${name}-${partitionIndex}`)) {
+                  throw new KafkaError('INVALID_REQUEST', `the request contains ${name}-${partitionIndex} twice`);
+                }
+                checkTopicAccess(broker, context, AclOperation.DESCRIBE, name);
+                const partition = broker.replicas.get({ topic: name, partition: partitionIndex });
+                partition.checkLeader(currentLeaderEpoch);
+                if (
+                  context.apiVersion < (FIRST_VERSION.get(Number(timestamp)) ?? 0) ||
+                  timestamp < EARLIEST_PENDING_UPLOAD
+                ) {
+                  throw new KafkaError(
+                    'UNSUPPORTED_VERSION',
+                    `timestamp ${timestamp} needs a newer ListOffsets version`,
+                  );
+                }
+                const { leaderEpoch, ...found } = await inTime(partition, lookUp(partition, timestamp, isolation));
+                return {
+                  partitionIndex,
+                  ...found,
+                  ...(context.apiVersion < FIRST_VERSION_WITH_EPOCH ? {} : { leaderEpoch }),
+                };
+              } catch (thrown) {
+                const { error, errorCode } = toKafkaError(thrown);
+                const isUnknown = error === 'OFFSET_NOT_AVAILABLE' && context.apiVersion < FIRST_NOT_AVAILABLE_VERSION;
+                return {
+                  partitionIndex,
+                  errorCode: isUnknown ? ErrorCode.LEADER_NOT_AVAILABLE : errorCode,
+                  ...NOT_FOUND,
+                };
+              }
+            },
+          ),
+        ),
+      })),
+    );
+    return { topics };
+  },
+
+  failed(request, error) {
+    return {
+      topics: request.topics.map(({ name, partitions }) => ({
+        name,
+        partitions: partitions.map(({ partitionIndex }) => ({
+          partitionIndex,
+          errorCode: error.errorCode,
+          ...NOT_FOUND,
+        })),
+      })),
+    };
+  },
+});
+
+/** As in Kafka, a partition that occurs twice is refused with a single answer. */
+function onePerPartition<P extends { readonly partitionIndex: number }>(partitions: readonly P[]): P[] {
+  return [...new Map(partitions.map((partition) => [partition.partitionIndex, partition])).values()];
+}
+
+function duplicatePartitions(
+  topics: readonly { readonly name: string; readonly partitions: readonly { readonly partitionIndex: number }[] }[],
+): ReadonlySet<string> {
+  const seen = new Set<string>();
+  const twice = new Set<string>();
+  for (const { name, partitions } of topics) {
+    for (const { partitionIndex } of partitions) {
+      const key = `${name}-${partitionIndex}`;
+      if (seen.has(key)) twice.add(key);
+      seen.add(key);
+    }
+  }
+  return twice;
+}
+
+/** Followers need the log's end. */
+function isolationOf({ replicaId, isolationLevel }: Decoded<typeof listOffsetsRequest>): Isolation {
+  if (replicaId !== CONSUMER_REPLICA_ID) return 'logEnd';
+  return isolationLevel === 1 ? 'lastStable' : 'highWatermark';
+}
+
+async function lookUp(partition: Partition, timestamp: bigint, isolation: Isolation): Promise<typeof NOT_FOUND> {
+  const { log } = partition;
+  const at = (offset: number) => ({ offset, timestamp: -1n, leaderEpoch: log.epochForOffset(offset) ?? -1 });
+  const highestTiered = (): number => log.tiered.remote?.highestOffset ?? -1;
+  switch (Number(timestamp)) {
+    case LATEST:
+      if (isolation !== 'logEnd') partition.leader.checkEpochCommitted();
+      return { offset: partition.endOffset(isolation), timestamp: -1n, leaderEpoch: partition.leaderEpoch };
+    case EARLIEST:
+      return at(log.logStartOffset);
+    case EARLIEST_LOCAL:
+      return at(log.localStartOffset);
+    case LATEST_TIERED:
+      return at(highestTiered());
+    case EARLIEST_PENDING_UPLOAD: {
+      // The metadata of the segments in the store may not be loaded yet.
+      const isUnknown = highestTiered() < 0 && log.logStartOffset < log.localStartOffset;
+      if (log.config.tiering === null || isUnknown) return NOT_FOUND;
+      return at(Math.max(highestTiered() + 1, log.logStartOffset));
+    }
+    default: {
+      const found =
+        timestamp === BigInt(MAX_TIMESTAMP)
+          ? await log.offsetOfMaxTimestamp()
+          : await log.offsetForTimestamp(timestamp);
+      if (found === null || found.offset >= partition.endOffset(isolation)) {
+        if (isolation !== 'logEnd') partition.leader.checkEpochCommitted();
+        return NOT_FOUND;
+      }
+      return { offset: found.offset, timestamp: BigInt(found.timestamp), leaderEpoch: found.leaderEpoch ?? -1 };
+    }
+  }
+}

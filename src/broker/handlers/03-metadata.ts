@@ -1,0 +1,171 @@
+/** Metadata (KIP-516 topic ids, KIP-700): brokers and topics. Missing topics are created if this is allowed. */
+
+import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
+import { metadataRequest, metadataResponse } from '../../../protocol/schema/03-metadata.ts';
+import type { Decoded, Encodable } from '../../../protocol/schema/table.ts';
+import { ZERO_UUID } from '../../../protocol/wire/uuid-text.ts';
+import { isInternalTopic } from '../config/system-topics.ts';
+import { AclOperation } from '../metadata/image/acls.ts';
+import { isReplicaOffline, type MetadataImage, type TopicImage } from '../metadata/image/image.ts';
+import { mayDoToCluster, mayDoToTopic, topicForbidden } from './access/access.ts';
+import { clusterOperations, topicOperations } from './access/authorized-operations.ts';
+import type { BrokerContext } from './context.ts';
+import { handler } from './handler.ts';
+import type { RequestContext } from './request-context.ts';
+
+type TopicAnswer = NonNullable<Encodable<typeof metadataResponse>['topics']>[number];
+type Wanted = NonNullable<Decoded<typeof metadataRequest>['topics']>[number];
+
+/** Thousands of clients may ask for thousands of topics at the same time. Their answers share the descriptions. */
+const descriptions = new WeakMap<MetadataImage, Map<TopicImage, TopicAnswer>>();
+
+export const metadata = handler({
+  request: metadataRequest,
+  response: metadataResponse,
+  access: 'byHandler',
+  pieces: [
+    {
+      entries: ['topics'],
+      answers: ['topics'],
+      // No client uses thousands of new topics at once.
+      prepare: (request) => ({ ...request, allowAutoTopicCreation: false }),
+    },
+  ],
+
+  async handle(request, context, broker) {
+    const { apiVersion } = context;
+    const wanted = apiVersion === 0 && request.topics?.length === 0 ? null : request.topics;
+    if (apiVersion < 12 && wanted?.some(({ name, topicId }) => name === null || topicId !== ZERO_UUID)) {
+      throw new KafkaError('INVALID_REQUEST', `Metadata version ${apiVersion} knows topics only by their names`);
+    }
+    // The answer may have to wait behind a produce or fetch request. Clients ask when a leader has changed, and must not
+    // get the state of before.
+    if (!(await context.answerTurn())) return null;
+    const found =
+      wanted === null
+        ? await allTopics(context, broker)
+        : await topicsWanted(wanted, request.allowAutoTopicCreation, context, broker);
+    const tellsTopics = request.includeTopicAuthorizedOperations;
+    const topics = tellsTopics ? found.map((topic) => withOperations(topic, context, broker)) : found;
+    const tellsCluster = request.includeClusterAuthorizedOperations && apiVersion >= 8 && apiVersion <= 10;
+    return {
+      ...(tellsCluster ? { clusterAuthorizedOperations: clusterOperations(broker, context) } : {}),
+      brokers: broker.liveBrokers(context.listenerName),
+      clusterId: broker.image().clusterId,
+      controllerId: broker.config.nodeId,
+      topics,
+    };
+  },
+
+  failed(request, error) {
+    const topics = (request.topics ?? []).map(({ name, topicId }) => failure(name ?? '', topicId, error.errorCode));
+    return { errorCode: error.errorCode, topics };
+  },
+});
+
+async function allTopics(context: RequestContext, broker: BrokerContext): Promise<TopicAnswer[]> {
+  const slices = broker.scheduler.slices().begin();
+  const visible: TopicAnswer[] = [];
+  for (const topic of broker.image().topicsByName.values()) {
+    if (slices.isOver) await slices.pause();
+    if (mayDoToTopic(broker, context, AclOperation.DESCRIBE, topic.name)) visible.push(describe(topic, broker));
+  }
+  return visible;
+}
+
+async function topicsWanted(
+  topics: readonly Wanted[],
+  allowAutoTopicCreation: boolean,
+  context: RequestContext,
+  broker: BrokerContext,
+): Promise<TopicAnswer[]> {
+  const mayDescribe = (name: string): boolean => mayDoToTopic(broker, context, AclOperation.DESCRIBE, name);
+  const missing = topics.filter(
+    ({ name, topicId }) =>
+      topicId === ZERO_UUID && name !== null && !broker.image().topicsByName.has(name) && mayDescribe(name),
+  );
+  const refused = new Map<string, KafkaError>();
+  if (missing.length > 0 && allowAutoTopicCreation && broker.config.autoCreateTopicsEnable) {
+    // Some clients, such as kafkajs, give up if the topic is missing, so the answer waits until it exists.
+    const mayCreateAll = mayDoToCluster(broker, context, AclOperation.CREATE);
+    const mayCreate = (name: string): boolean =>
+      mayCreateAll || mayDoToTopic(broker, context, AclOperation.CREATE, name);
+    const names = missing.map(({ name }) => name ?? '');
+    for (const name of names) if (!mayCreate(name)) refused.set(name, topicForbidden(name));
+    // Topics above the client's quota stay unknown, and the client asks again.
+    const admitted = names.filter(
+      (name) => mayCreate(name) && context.quota?.mayMutate(broker.config.numPartitions) !== false,
+    );
+    for (const result of await broker.topics.createMissing(admitted)) {
+      if (result.error !== null) refused.set(result.name, result.error);
+    }
+  }
+  return topics.map((wanted) => answer(wanted, refused, mayDescribe, broker));
+}
+
+function answer(
+  { name, topicId }: Wanted,
+  refused: ReadonlyMap<string, KafkaError>,
+  mayDescribe: (name: string) => boolean,
+  broker: BrokerContext,
+): TopicAnswer {
+  const image = broker.image();
+  if (topicId !== ZERO_UUID) {
+    const topic = image.topicsById.get(topicId);
+    if (topic === undefined) return failure(null, topicId, ErrorCode.UNKNOWN_TOPIC_ID);
+    // As in Kafka, the name is a secret, but not that the id exists.
+    return mayDescribe(topic.name)
+      ? describe(topic, broker)
+      : failure(null, topicId, ErrorCode.TOPIC_AUTHORIZATION_FAILED);
+  }
+  if (!mayDescribe(name ?? '')) return failure(name, topicId, ErrorCode.TOPIC_AUTHORIZATION_FAILED);
+  const topic = image.topicsByName.get(name ?? '');
+  if (topic !== undefined) return describe(topic, broker);
+  const error = refused.get(name ?? '')?.errorCode ?? missingError(name ?? '', broker);
+  return failure(name, topicId, error);
+}
+
+function withOperations(topic: TopicAnswer, context: RequestContext, broker: BrokerContext): TopicAnswer {
+  const { name, errorCode } = topic;
+  if (typeof name !== 'string' || errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED) return topic;
+  return { ...topic, topicAuthorizedOperations: topicOperations(broker, context, name) };
+}
+
+function missingError(name: string, broker: BrokerContext): number {
+  return broker.topics.isValidName(name) ? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION : ErrorCode.INVALID_TOPIC_EXCEPTION;
+}
+
+function failure(name: string | null, topicId: string, errorCode: number): TopicAnswer {
+  return {
+    name: name ?? (topicId === ZERO_UUID ? '' : null),
+    topicId,
+    errorCode,
+    isInternal: isInternalTopic(name ?? ''),
+  };
+}
+
+function describe(topic: TopicImage, broker: BrokerContext): TopicAnswer {
+  const image = broker.image();
+  const known = descriptions.get(image) ?? new Map<TopicImage, TopicAnswer>();
+  descriptions.set(image, known);
+  const description = known.get(topic) ?? describeIn(image, topic);
+  known.set(topic, description);
+  return description;
+}
+
+function describeIn(image: MetadataImage, topic: TopicImage): TopicAnswer {
+  return {
+    name: topic.name,
+    topicId: topic.id,
+    isInternal: isInternalTopic(topic.name),
+    partitions: [...topic.partitions.values()].map((partition) => ({
+      errorCode: partition.leader < 0 ? ErrorCode.LEADER_NOT_AVAILABLE : ErrorCode.NONE,
+      partitionIndex: partition.partition,
+      leaderId: partition.leader,
+      leaderEpoch: partition.leaderEpoch,
+      replicaNodes: partition.replicas,
+      isrNodes: partition.isr,
+      offlineReplicas: partition.replicas.filter((id) => isReplicaOffline(image, partition, id)),
+    })),
+  };
+}

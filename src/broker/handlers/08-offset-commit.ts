@@ -1,0 +1,53 @@
+/** OffsetCommit (KIP-211 retention, KIP-848 topic ids). */
+
+import type { ErrorName } from '../../../protocol/errors.ts';
+import { offsetCommitRequest, offsetCommitResponse } from '../../../protocol/schema/08-offset-commit.ts';
+import type { CommitRequest } from '../coordinator/group/requests.ts';
+import { handler } from './handler.ts';
+import { poolClientOf } from './request-context.ts';
+import { answerCommits } from './shared/commit-responses.ts';
+
+const FIRST_VERSION_WITH_TOPIC_IDS = 10;
+/** Older clients do not know GROUP_ID_NOT_FOUND, nor consumer groups. */
+const FIRST_VERSION_WITH_MEMBER_EPOCHS = 9;
+const NO_RETENTION_TIME = -1;
+
+export const offsetCommit = handler({
+  request: offsetCommitRequest,
+  response: offsetCommitResponse,
+  access: { group: 'READ' },
+  pieces: [{ entries: ['topics', 'partitions'], answers: ['topics', 'partitions'] }],
+
+  async handle(request, context, broker) {
+    const { groupId, memberId, groupInstanceId, generationIdOrMemberEpoch: generationId, retentionTimeMs } = request;
+    const byId = context.apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS;
+    const commit = (offsets: CommitRequest['offsets']) =>
+      broker.groups.commitOffsets(
+        {
+          groupId,
+          memberId,
+          groupInstanceId,
+          generationId,
+          knowsMemberEpochs: context.apiVersion >= FIRST_VERSION_WITH_MEMBER_EPOCHS,
+          offsets,
+          retentionMs: retentionTimeMs === NO_RETENTION_TIME ? null : retentionTimeMs,
+        },
+        poolClientOf(context),
+      );
+    const topics = await answerCommits(request.topics, byId, context, broker, commit, errorFor);
+    return { topics };
+  },
+
+  failed: (request, { errorCode }) => ({
+    topics: request.topics.map(({ name, topicId, partitions }) => ({
+      name,
+      topicId,
+      partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, errorCode })),
+    })),
+  }),
+});
+
+function errorFor(apiVersion: number, error: ErrorName): ErrorName {
+  const isNew = error === 'GROUP_ID_NOT_FOUND' && apiVersion < FIRST_VERSION_WITH_MEMBER_EPOCHS;
+  return isNew ? 'ILLEGAL_GENERATION' : error;
+}

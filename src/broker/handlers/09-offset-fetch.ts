@@ -1,0 +1,149 @@
+/** OffsetFetch for one or several groups (KIP-709). Hides topics that the client may not describe. */
+
+import { ErrorCode, type ErrorName, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
+import { offsetFetchRequest, offsetFetchResponse } from '../../../protocol/schema/09-offset-fetch.ts';
+import type { Decoded } from '../../../protocol/schema/table.ts';
+import { ZERO_UUID } from '../../../protocol/wire/uuid-text.ts';
+import { GROUP_METADATA_TOPIC } from '../config/system-topics.ts';
+import type { FetchedOffset, GroupReader, TopicPartitionOfGroup } from '../coordinator/group/requests.ts';
+import { AclOperation } from '../metadata/image/acls.ts';
+import { groupForbidden, mayDoToGroup, mayDoToTopic } from './access/access.ts';
+import type { BrokerContext } from './context.ts';
+import { handler } from './handler.ts';
+import type { RequestContext } from './request-context.ts';
+
+const FIRST_BATCHED_VERSION = 8;
+const FIRST_VERSION_WITH_TOPIC_IDS = 10;
+/** In earlier versions, an error of the whole request is sent for each partition. */
+const FIRST_VERSION_WITH_ERROR = 2;
+
+interface WantedTopic {
+  readonly name: string;
+  readonly topicId: string;
+  readonly partitionIndexes: readonly number[];
+}
+
+export const offsetFetch = handler({
+  request: offsetFetchRequest,
+  response: offsetFetchResponse,
+  access: 'byHandler',
+  pieces: [{ entries: ['groups', 'topics', 'partitionIndexes'], answers: ['groups', 'topics', 'partitions'] }],
+
+  async handle(request, context, broker) {
+    const { requireStable } = request;
+    if (context.apiVersion < FIRST_BATCHED_VERSION) {
+      const topics = request.topics?.map((topic) => ({ ...topic, topicId: ZERO_UUID })) ?? null;
+      const group = { groupId: request.groupId, memberId: null, memberEpoch: -1, topics };
+      return { topics: await fetchGroup(group, requireStable, context, broker) };
+    }
+    const groups = request.groups.map(async (group) => {
+      const { groupId } = group;
+      try {
+        return { groupId, topics: await fetchGroup(group, requireStable, context, broker) };
+      } catch (failure) {
+        return { groupId, errorCode: toKafkaError(failure).errorCode };
+      }
+    });
+    return { groups: await Promise.all(groups) };
+  },
+
+  failed(request, { errorCode }, { apiVersion }) {
+    if (apiVersion >= FIRST_BATCHED_VERSION) {
+      return { groups: request.groups.map(({ groupId }) => ({ groupId, errorCode })) };
+    }
+    return apiVersion >= FIRST_VERSION_WITH_ERROR ? { errorCode } : { topics: failedTopics(request, errorCode) };
+  },
+});
+
+function failedTopics({ topics }: Decoded<typeof offsetFetchRequest>, errorCode: number) {
+  return (topics ?? []).map(({ name, partitionIndexes }) => ({
+    name,
+    partitions: partitionIndexes.map((index) => ({ ...answerFor(index), errorCode })),
+  }));
+}
+
+interface WantedGroup extends GroupReader {
+  readonly groupId: string;
+  /** Null for all topics in which the group has offsets. */
+  readonly topics: readonly WantedTopic[] | null;
+}
+
+async function fetchGroup(group: WantedGroup, requireStable: boolean, context: RequestContext, broker: BrokerContext) {
+  const { groupId, topics: wanted } = group;
+  if (!mayDoToGroup(broker, context, AclOperation.DESCRIBE, groupId)) throw groupForbidden(groupId);
+  const { topicsByName, topicsById } = broker.image();
+  const byId = context.apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS;
+  const mayDescribe = (topic: string): boolean => mayDoToTopic(broker, context, AclOperation.DESCRIBE, topic);
+  if (wanted === null) {
+    const offsets = await fetchOffsets(group, null, requireStable, broker);
+    const byTopic = new Map<string, ReturnType<typeof answerFor>[]>();
+    for (const found of offsets) {
+      const partitions = byTopic.get(found.topic) ?? [];
+      partitions.push(answerFor(found.partition, found));
+      byTopic.set(found.topic, partitions);
+    }
+    return (
+      [...byTopic]
+        .map(([name, partitions]) => ({ name, topicId: topicsByName.get(name)?.id ?? ZERO_UUID, partitions }))
+        // From version 10 on topics are named by id, so topics without an id are left out.
+        .filter(({ name, topicId }) => mayDescribe(name) && !(byId && topicId === ZERO_UUID))
+    );
+  }
+
+  const resolved = wanted.map((topic) => {
+    const name = byId ? topicsById.get(topic.topicId)?.name : topic.name;
+    const error: ErrorName | null =
+      name === undefined ? 'UNKNOWN_TOPIC_ID' : mayDescribe(name) ? null : 'TOPIC_AUTHORIZATION_FAILED';
+    return { ...topic, name: name ?? '', error };
+  });
+  const partitions = resolved
+    .filter(({ error }) => error === null)
+    .flatMap(({ name: topic, topicId, partitionIndexes }) =>
+      partitionIndexes.map((partition) => ({ topic, topicId, partition })),
+    );
+  const offsets = (await fetchOffsets(group, partitions, requireStable, broker)).values();
+  return resolved.map(({ name, topicId, partitionIndexes, error }) => ({
+    name,
+    topicId,
+    partitions: partitionIndexes.map((index) =>
+      error === null ? answerFor(index, offsets.next().value) : { ...answerFor(index), errorCode: ErrorCode[error] },
+    ),
+  }));
+}
+
+async function fetchOffsets(
+  group: WantedGroup,
+  partitions: readonly TopicPartitionOfGroup[] | null,
+  requireStable: boolean,
+  broker: BrokerContext,
+): Promise<FetchedOffset[]> {
+  const fetch = () => broker.groups.fetchOffsets(group.groupId, partitions, requireStable, group);
+  try {
+    return await fetch().catch(async (failure: unknown) => {
+      if (toKafkaError(failure).error !== 'NOT_COORDINATOR') throw failure;
+      // Another broker may have named this one as the coordinator before it has applied that metadata. librdkafka does not
+      // retry after NOT_COORDINATOR: a consumer with assign() would never start.
+      const { brokers, topicsByName } = broker.image();
+      // A lone broker's metadata does not lag, so the topic was deleted with all groups, and the member must rejoin.
+      if (brokers.size === 1 && !topicsByName.has(GROUP_METADATA_TOPIC)) throw failure;
+      await broker.topics.ensureInternal(GROUP_METADATA_TOPIC);
+      return fetch();
+    });
+  } catch (failure) {
+    const { error, message } = toKafkaError(failure);
+    // Consumers before 3.9 do not retry COORDINATOR_NOT_AVAILABLE here. NOT_COORDINATOR makes them look up the
+    // coordinator.
+    if (error === 'COORDINATOR_NOT_AVAILABLE') throw new KafkaError('NOT_COORDINATOR', message);
+    throw failure;
+  }
+}
+
+function answerFor(partitionIndex: number, found?: FetchedOffset) {
+  return {
+    partitionIndex,
+    committedOffset: found?.offset ?? -1,
+    committedLeaderEpoch: found?.leaderEpoch ?? -1,
+    metadata: found?.metadata ?? '',
+    errorCode: ErrorCode[found?.error ?? 'NONE'],
+  };
+}

@@ -1,0 +1,88 @@
+/**
+ * FindCoordinator for one or several keys (KIP-699). The first request creates the coordinator's topic and waits until
+ * it is ready.
+ */
+import { ErrorCode, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
+import { findCoordinatorRequest, findCoordinatorResponse } from '../../../protocol/schema/10-find-coordinator.ts';
+import { KeyType } from '../coordinator/coordinators.ts';
+import { coordinatorKey, parseCoordinatorKey } from '../coordinator/share/coordinator-key.ts';
+import { AclOperation } from '../metadata/image/acls.ts';
+import {
+  checkTransactionalIdAccess,
+  clusterForbidden,
+  groupForbidden,
+  mayActAsNode,
+  mayDoToGroup,
+} from './access/access.ts';
+import type { BrokerContext } from './context.ts';
+import { handler } from './handler.ts';
+import type { RequestContext } from './request-context.ts';
+
+const FIRST_BATCHED_VERSION = 4;
+const FIRST_SHARE_VERSION = 6;
+
+export const findCoordinator = handler({
+  request: findCoordinatorRequest,
+  response: findCoordinatorResponse,
+  access: 'byHandler',
+  pieces: [{ entries: ['coordinatorKeys'], answers: ['coordinators'] }],
+
+  async handle(request, context, broker) {
+    const isOfNodes = request.keyType === KeyType.SHARE && context.apiVersion >= FIRST_SHARE_VERSION;
+    if (isOfNodes && !mayActAsNode(broker, context)) throw clusterForbidden();
+    // As for Metadata: the answer must not be older than the end of earlier requests.
+    if (!(await context.answerTurn())) return null;
+    if (context.apiVersion < FIRST_BATCHED_VERSION) {
+      // Kafka uses this text for success in versions with a single key.
+      return { errorMessage: 'NONE', ...(await find(request.keyType, request.key, context, broker)) };
+    }
+    const coordinators = await Promise.all(
+      request.coordinatorKeys.map(async (key) => ({ key, ...(await find(request.keyType, key, context, broker)) })),
+    );
+    return { coordinators };
+  },
+
+  failed(request, { errorCode, message }, { apiVersion }) {
+    const failure = { errorCode, errorMessage: message, nodeId: -1, host: '', port: -1 };
+    if (apiVersion < FIRST_BATCHED_VERSION) return failure;
+    return { coordinators: request.coordinatorKeys.map((key) => ({ key, ...failure })) };
+  },
+});
+
+async function find(keyType: number, key: string, context: RequestContext, broker: BrokerContext) {
+  const { listenerName } = context;
+  try {
+    if (keyType === KeyType.GROUP && !mayDoToGroup(broker, context, AclOperation.DESCRIBE, key)) {
+      throw groupForbidden(key);
+    }
+    if (keyType === KeyType.TRANSACTION) checkTransactionalIdAccess(broker, context, AclOperation.DESCRIBE, key);
+    const found = broker.coordinators.ofKeyType(keyType);
+    if (found === undefined) throw new KafkaError('INVALID_REQUEST', `there are no coordinators of type ${keyType}`);
+    const canonical = keyType === KeyType.SHARE ? shareKey(key, context) : key;
+    const { topic, coordinator } = found;
+    await broker.topics.ensureInternal(topic.name);
+    const partition = broker.image().topicsByName.get(topic.name)?.partitions.get(coordinator.partitionFor(canonical));
+    const node = broker.liveBrokers(listenerName).find(({ nodeId }) => nodeId === partition?.leader);
+    if (node === undefined) {
+      throw new KafkaError('COORDINATOR_NOT_AVAILABLE', `the partition of ${topic.name} has no leader`);
+    }
+    const { nodeId, host, port } = node;
+    return { errorCode: ErrorCode.NONE, nodeId, host, port };
+  } catch (thrown) {
+    const { errorCode, message } = toKafkaError(thrown);
+    return { errorCode, errorMessage: message, nodeId: -1, host: '', port: -1 };
+  }
+}
+
+/** The key in the form whose hash chooses the partition. */
+function shareKey(text: string, { apiVersion }: RequestContext): string {
+  if (apiVersion < FIRST_SHARE_VERSION) {
+    throw new KafkaError(
+      'INVALID_REQUEST',
+      `share coordinators need version ${FIRST_SHARE_VERSION} of FindCoordinator`,
+    );
+  }
+  const key = parseCoordinatorKey(text);
+  if (key === null) throw new KafkaError('INVALID_REQUEST', `${text} does not have the form groupId:topicId:partition`);
+  return coordinatorKey(key);
+}

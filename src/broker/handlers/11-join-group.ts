@@ -1,0 +1,44 @@
+/** JoinGroup (KIP-62, KIP-345 static members, KIP-394 member ids, KIP-559, KIP-800 reasons). */
+
+import { ErrorCode } from '../../../protocol/errors.ts';
+import { joinGroupRequest, joinGroupResponse } from '../../../protocol/schema/11-join-group.ts';
+import { keptCopy } from '../../common/collections/kept-copy.ts';
+import { handler } from './handler.ts';
+import { poolClientOf } from './request-context.ts';
+
+/** In earlier versions, the session timeout is also the rebalance timeout. */
+const FIRST_VERSION_WITH_REBALANCE_TIMEOUT = 1;
+const FIRST_VERSION_WITH_REQUIRED_ID = 4;
+/** Earlier versions use an empty string if there is no protocol. */
+const FIRST_VERSION_WITH_NULL_PROTOCOL = 7;
+const FIRST_VERSION_WITH_SKIPPED_ASSIGNMENT = 9;
+
+export const joinGroup = handler({
+  request: joinGroupRequest,
+  response: joinGroupResponse,
+  access: { group: 'READ' },
+
+  async handle(request, context, broker) {
+    const { apiVersion, clientId, clientHost } = context;
+    const { sessionTimeoutMs, rebalanceTimeoutMs } = request;
+    const { error, memberId, generation } = await broker.groups.join(
+      {
+        ...request,
+        clientId,
+        clientHost,
+        // Copied, because the group outlives the request's buffer.
+        protocols: request.protocols.map(({ name, metadata }) => ({ name, metadata: keptCopy(metadata) })),
+        rebalanceTimeoutMs: apiVersion < FIRST_VERSION_WITH_REBALANCE_TIMEOUT ? sessionTimeoutMs : rebalanceTimeoutMs,
+        reason: request.reason || 'not provided',
+        joinsAgainWithId: apiVersion >= FIRST_VERSION_WITH_REQUIRED_ID,
+        maySkipAssignment: apiVersion >= FIRST_VERSION_WITH_SKIPPED_ASSIGNMENT,
+      },
+      poolClientOf(context),
+    );
+    const noProtocol = apiVersion < FIRST_VERSION_WITH_NULL_PROTOCOL ? '' : null;
+    const protocolName = generation?.protocolName ?? noProtocol;
+    return { errorCode: ErrorCode[error], memberId, ...generation, protocolName };
+  },
+
+  failed: (request, { errorCode }) => ({ errorCode, memberId: request.memberId, protocolName: '' }),
+});

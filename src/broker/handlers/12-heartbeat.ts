@@ -1,0 +1,16 @@
+/** Heartbeat of a classic group member. */
+import { heartbeatRequest, heartbeatResponse } from '../../../protocol/schema/12-heartbeat.ts';
+import { handler } from './handler.ts';
+
+export const heartbeat = handler({
+  request: heartbeatRequest,
+  response: heartbeatResponse,
+  access: { group: 'READ' },
+
+  async handle(request, _context, broker) {
+    await broker.groups.heartbeat(request);
+    return {};
+  },
+
+  failed: (_request, { errorCode }) => ({ errorCode }),
+});

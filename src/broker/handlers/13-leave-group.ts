@@ -1,0 +1,31 @@
+/** LeaveGroup, of one member or several (KIP-345). */
+import { ErrorCode } from '../../../protocol/errors.ts';
+import { leaveGroupRequest, leaveGroupResponse } from '../../../protocol/schema/13-leave-group.ts';
+import { handler } from './handler.ts';
+
+/** Earlier versions are for a single member and have one error. */
+const FIRST_VERSION_WITH_MEMBERS = 3;
+
+export const leaveGroup = handler({
+  request: leaveGroupRequest,
+  response: leaveGroupResponse,
+  access: { group: 'READ' },
+  pieces: [{ entries: ['members'], answers: ['members'] }],
+
+  async handle({ groupId, memberId, members }, { apiVersion }, broker) {
+    if (apiVersion < FIRST_VERSION_WITH_MEMBERS) {
+      const [error = 'NONE'] = await broker.groups.leave(groupId, [{ memberId, groupInstanceId: null, reason: null }]);
+      return { errorCode: ErrorCode[error] };
+    }
+    const errors = await broker.groups.leave(groupId, members);
+    return {
+      members: members.map(({ memberId, groupInstanceId }, i) => ({
+        memberId,
+        groupInstanceId,
+        errorCode: ErrorCode[errors[i]!],
+      })),
+    };
+  },
+
+  failed: (_request, { errorCode }) => ({ errorCode }),
+});

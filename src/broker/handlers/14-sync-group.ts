@@ -1,0 +1,28 @@
+/** SyncGroup: the leader sends the assignment, and all members fetch theirs. */
+
+import { ErrorCode } from '../../../protocol/errors.ts';
+import { syncGroupRequest, syncGroupResponse } from '../../../protocol/schema/14-sync-group.ts';
+import { keptCopy } from '../../common/collections/kept-copy.ts';
+import { handler } from './handler.ts';
+import { poolClientOf } from './request-context.ts';
+
+/** KIP-559 */
+const FIRST_VERSION_WITH_PROTOCOL = 5;
+
+export const syncGroup = handler({
+  request: syncGroupRequest,
+  response: syncGroupResponse,
+  access: { group: 'READ' },
+
+  async handle(request, context, broker) {
+    const lacksProtocol = request.protocolType === null || request.protocolName === null;
+    if (context.apiVersion >= FIRST_VERSION_WITH_PROTOCOL && lacksProtocol)
+      return { errorCode: ErrorCode.INCONSISTENT_GROUP_PROTOCOL };
+    // Copied, because the group outlives the request's buffer.
+    const assignments = new Map(request.assignments.map((each) => [each.memberId, keptCopy(each.assignment)]));
+    const { error, ...assigned } = await broker.groups.sync({ ...request, assignments }, poolClientOf(context));
+    return { errorCode: ErrorCode[error], ...assigned };
+  },
+
+  failed: (_request, { errorCode }) => ({ errorCode }),
+});

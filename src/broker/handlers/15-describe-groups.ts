@@ -1,0 +1,60 @@
+/** DescribeGroups: classic groups with their members. */
+import { toKafkaError } from '../../../protocol/errors.ts';
+import { describeGroupsRequest, describeGroupsResponse } from '../../../protocol/schema/15-describe-groups.ts';
+import type { DescribedGroup } from '../coordinator/group/requests.ts';
+import { AclOperation } from '../metadata/image/acls.ts';
+import { groupForbidden, mayDoToGroup } from './access/access.ts';
+import { groupOperations } from './access/authorized-operations.ts';
+import type { BrokerContext } from './context.ts';
+import { handler } from './handler.ts';
+
+/** Older clients get a dead group instead of an error. */
+const FIRST_VERSION_WITH_GROUP_ID_NOT_FOUND = 6;
+const DEAD = 'Dead';
+
+export const describeGroups = handler({
+  request: describeGroupsRequest,
+  response: describeGroupsResponse,
+  access: 'byHandler',
+  pieces: [{ entries: ['groups'], answers: ['groups'] }],
+
+  async handle(request, context, broker) {
+    const mayDescribe = (group: string): boolean => mayDoToGroup(broker, context, AclOperation.DESCRIBE, group);
+    const hidden = request.groups
+      .filter((groupId) => !mayDescribe(groupId))
+      .map((groupId) => ({ groupId, errorCode: groupForbidden(groupId).errorCode }));
+    const found = request.groups.filter(mayDescribe).map(async (groupId) => {
+      const group = await describe(groupId, context.apiVersion, broker);
+      const isThere = !('errorCode' in group);
+      return request.includeAuthorizedOperations && isThere
+        ? { ...group, authorizedOperations: groupOperations(broker, context, groupId) }
+        : group;
+    });
+    return { groups: [...hidden, ...(await Promise.all(found))] };
+  },
+
+  failed: (request, { errorCode }) => ({ groups: request.groups.map((groupId) => ({ groupId, errorCode })) }),
+});
+
+async function describe(groupId: string, apiVersion: number, broker: BrokerContext) {
+  try {
+    return inProtocol(await broker.groups.describe(groupId));
+  } catch (failure) {
+    const { error, errorCode, message: errorMessage } = toKafkaError(failure);
+    if (error !== 'GROUP_ID_NOT_FOUND') return { groupId, errorCode };
+    if (apiVersion < FIRST_VERSION_WITH_GROUP_ID_NOT_FOUND) return { groupId, groupState: DEAD };
+    return { groupId, groupState: DEAD, errorCode, errorMessage };
+  }
+}
+
+function inProtocol({ members, protocolName, ...group }: DescribedGroup) {
+  return {
+    ...group,
+    protocolData: protocolName,
+    members: members.map(({ metadata, assignment, ...member }) => ({
+      ...member,
+      memberMetadata: metadata,
+      memberAssignment: assignment,
+    })),
+  };
+}

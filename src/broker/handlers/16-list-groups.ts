@@ -1,0 +1,19 @@
+/** ListGroups, filtered by state (KIP-518) and type (KIP-848). */
+import { listGroupsRequest, listGroupsResponse } from '../../../protocol/schema/16-list-groups.ts';
+import { AclOperation } from '../metadata/image/acls.ts';
+import { mayDoToCluster, mayDoToGroup } from './access/access.ts';
+import { handler } from './handler.ts';
+
+export const listGroups = handler({
+  request: listGroupsRequest,
+  response: listGroupsResponse,
+  access: 'byHandler',
+
+  async handle({ statesFilter: states, typesFilter: types }, context, broker) {
+    const groups = await broker.groups.list({ states, types });
+    if (mayDoToCluster(broker, context, AclOperation.DESCRIBE)) return { groups };
+    return { groups: groups.filter(({ groupId }) => mayDoToGroup(broker, context, AclOperation.DESCRIBE, groupId)) };
+  },
+
+  failed: (_request, { errorCode }) => ({ errorCode }),
+});

@@ -1,0 +1,72 @@
+/**
+ * ApiVersions (KIP-35, KIP-511 client software, KIP-584 features, KIP-1242 the node that the client expects): the APIs
+ * of this listener, except for unused telemetry.
+ */
+import { sameClusterId } from '../../../protocol/cluster-id.ts';
+import { ErrorCode } from '../../../protocol/errors.ts';
+import { apiVersionsRequest, apiVersionsResponse } from '../../../protocol/schema/18-api-versions.ts';
+import type { Decoded } from '../../../protocol/schema/table.ts';
+import type { ControllerContext } from './context.ts';
+import { handler } from './handler.ts';
+import type { RequestContext } from './request-context.ts';
+
+const FIRST_FLEXIBLE_VERSION = 3;
+/** Valid names and versions of client software (KIP-511). */
+const SOFTWARE = /^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$/;
+const NO_NODE = -1;
+
+export const apiVersions = handler({
+  request: apiVersionsRequest,
+  response: apiVersionsResponse,
+  access: 'everybody',
+
+  handle(request, context, broker) {
+    const { clientSoftwareName, clientSoftwareVersion } = request;
+    const { apiVersion, session } = context;
+    if (!isValid(request, apiVersion)) return { errorCode: ErrorCode.INVALID_REQUEST };
+    if (expectsAnotherNode(request, context, broker)) return { errorCode: ErrorCode.REBOOTSTRAP_REQUIRED };
+    if (apiVersion >= FIRST_FLEXIBLE_VERSION) {
+      session.softwareName = clientSoftwareName;
+      session.softwareVersion = clientSoftwareVersion;
+    }
+    session.sasl?.toldVersions();
+    const { features, offset } = broker.image();
+    return {
+      errorCode: ErrorCode.NONE,
+      apiKeys: broker.servedApis.filter(({ isAdvertised }) => isAdvertised?.(broker, clientSoftwareName) ?? true),
+      ...(apiVersion < FIRST_FLEXIBLE_VERSION
+        ? {}
+        : {
+            supportedFeatures: broker.supportedFeatures(apiVersion),
+            finalizedFeaturesEpoch: offset,
+            finalizedFeatures: [...features]
+              .filter(([, level]) => level > 0)
+              .map(([name, level]) => ({ name, minVersionLevel: level, maxVersionLevel: level })),
+          }),
+    };
+  },
+
+  failed: (_request, { errorCode }) => ({ errorCode }),
+});
+
+type Request = Decoded<typeof apiVersionsRequest>;
+
+function isValid(request: Request, apiVersion: number): boolean {
+  const { clientSoftwareName, clientSoftwareVersion, clusterId, nodeId } = request;
+  if ((clusterId === null) !== (nodeId === NO_NODE)) return false;
+  const software = [clientSoftwareName, clientSoftwareVersion];
+  return apiVersion < FIRST_FLEXIBLE_VERSION || software.every((text) => SOFTWARE.test(text));
+}
+
+/**
+ * Whether the client's metadata names another cluster or broker for this address. As in Kafka, only brokers check it,
+ * and on SASL listeners only after the login.
+ */
+function expectsAnotherNode(
+  { clusterId, nodeId }: Request,
+  { session }: RequestContext,
+  broker: ControllerContext,
+): boolean {
+  if (clusterId === null || broker.listenerType !== 'broker' || session.sasl?.isComplete === false) return false;
+  return !sameClusterId(clusterId, broker.image().clusterId) || nodeId !== broker.config.nodeId;
+}

@@ -1,0 +1,81 @@
+/** CreateTopics (KIP-464 defaults, KIP-525 configs in the response). Topics are usable when this returns. */
+
+import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
+import { createTopicsRequest, createTopicsResponse } from '../../../protocol/schema/19-create-topics.ts';
+import { ZERO_UUID } from '../../../protocol/wire/uuid-text.ts';
+import { createTopics as decide } from '../metadata/control/topic-control.ts';
+import { AclOperation } from '../metadata/image/acls.ts';
+import { mayDoToCluster, mayDoToTopic } from './access/access.ts';
+import { handler } from './handler.ts';
+
+const FIRST_VERSION_WITH_CONFIGS = 5;
+/** Earlier versions are delayed when they exceed `controller_mutation_rate`, but not refused. */
+const FIRST_STRICT_VERSION = 6;
+
+export const createTopics = handler({
+  request: createTopicsRequest,
+  response: createTopicsResponse,
+  access: 'byHandler',
+  isAdministrative: true,
+  forwarding: 'always',
+  pieces: [{ entries: ['topics'], answers: ['topics'] }],
+
+  async handle(request, context, broker) {
+    const { apiVersion } = context;
+    const mayCreateAll = mayDoToCluster(broker, context, AclOperation.CREATE);
+    const times = new Map<string, number>();
+    for (const { name } of request.topics) times.set(name, (times.get(name) ?? 0) + 1);
+    const refusal = (name: string): KafkaError | undefined => {
+      if (times.get(name) !== 1) return new KafkaError('INVALID_REQUEST', 'Duplicate topic name.');
+      if (name === '__cluster_metadata') {
+        return new KafkaError('INVALID_REQUEST', `Creation of internal topic ${name} is prohibited.`);
+      }
+      if (mayCreateAll || mayDoToTopic(broker, context, AclOperation.CREATE, name)) return undefined;
+      return new KafkaError('TOPIC_AUTHORIZATION_FAILED', 'Authorization failed.');
+    };
+    const accepted = request.topics.filter(({ name }) => refusal(name) === undefined);
+    const admit = (partitions: number) => context.quota?.mutate(partitions, context.apiVersion >= FIRST_STRICT_VERSION);
+    const created = await broker.controller.write((state, ports) =>
+      decide(state, ports, { topics: accepted, validateOnly: request.validateOnly }, admit),
+    );
+    const byName = new Map(created.map((topic) => [topic.name, topic]));
+    const configsOf = new Map(request.topics.map(({ name, configs }) => [name, configs]));
+    const topics = [...times.keys()].map((name) => {
+      const refused = refusal(name);
+      if (refused !== undefined) return failure(name, refused);
+      const topic = byName.get(name)!;
+      if (topic.error !== null) return failure(name, topic.error);
+      const { topicId, numPartitions, replicationFactor } = topic;
+      if (!mayDoToTopic(broker, context, AclOperation.DESCRIBE_CONFIGS, name)) {
+        return {
+          name,
+          topicId,
+          errorMessage: null,
+          numPartitions: -1,
+          replicationFactor: -1,
+          configs: [],
+          topicConfigErrorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED,
+        };
+      }
+      const wanted = configsOf.get(name) ?? [];
+      const configs = apiVersion < FIRST_VERSION_WITH_CONFIGS ? [] : broker.describeNewTopic(name, wanted);
+      return { name, topicId, errorMessage: null, numPartitions, replicationFactor, configs };
+    });
+    return { topics };
+  },
+
+  failed: (request, error) => ({ topics: request.topics.map(({ name }) => failure(name, error)) }),
+});
+
+function failure(name: string, { errorCode, message }: KafkaError) {
+  return {
+    name,
+    topicId: ZERO_UUID,
+    errorCode,
+    errorMessage: message,
+    numPartitions: -1,
+    replicationFactor: -1,
+    configs: [],
+    topicConfigErrorCode: ErrorCode.NONE,
+  };
+}

@@ -1,0 +1,103 @@
+/** DeleteTopics by name or id (KIP-516). */
+
+import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
+import { deleteTopicsRequest, deleteTopicsResponse } from '../../../protocol/schema/20-delete-topics.ts';
+import type { Decoded } from '../../../protocol/schema/table.ts';
+import { ZERO_UUID } from '../../../protocol/wire/uuid-text.ts';
+import { textKey } from '../../common/collections/safe-keys.ts';
+import { deleteTopics as decide } from '../metadata/control/topic-control.ts';
+import { AclOperation } from '../metadata/image/acls.ts';
+import { mayDoToCluster, mayDoToTopic } from './access/access.ts';
+import type { BrokerContext } from './context.ts';
+import { handler } from './handler.ts';
+import type { RequestContext } from './request-context.ts';
+
+/** Earlier versions are delayed when they exceed `controller_mutation_rate`, but not refused. */
+const FIRST_STRICT_VERSION = 5;
+
+type Reference = { readonly name: string | null; readonly topicId: string };
+
+/** Before version 6 the names are in `topicNames`. */
+function references({ topics, topicNames }: Decoded<typeof deleteTopicsRequest>, apiVersion: number): Reference[] {
+  return apiVersion < 6 ? topicNames.map((name) => ({ name, topicId: ZERO_UUID })) : topics;
+}
+
+/** Undefined if no topic has the id. */
+function nameOf({ name, topicId }: Reference, broker: BrokerContext): string | undefined {
+  return name ?? broker.image().topicsById.get(topicId)?.name;
+}
+
+/**
+ * Why the client may not delete a topic. Does not reveal whether the topic exists unless the client may describe it.
+ */
+function refusal(
+  reference: Reference,
+  context: RequestContext,
+  broker: BrokerContext,
+  mayDeleteAll: boolean,
+): KafkaError | undefined {
+  if (reference.name !== null && reference.topicId !== ZERO_UUID) {
+    return new KafkaError('INVALID_REQUEST', 'You may not specify both topic name and topic id.');
+  }
+  const name = nameOf(reference, broker);
+  if (mayDeleteAll || name === undefined || mayDoToTopic(broker, context, AclOperation.DELETE, name)) return undefined;
+  const isMissing = !broker.image().topicsByName.has(name);
+  if (isMissing && mayDoToTopic(broker, context, AclOperation.DESCRIBE, name)) return undefined;
+  return new KafkaError('TOPIC_AUTHORIZATION_FAILED', 'Topic authorization failed.');
+}
+
+/** A client that names a topic by its id learns the name only if it may describe the topic. */
+function withVisibleName(reference: Reference, context: RequestContext, broker: BrokerContext): Reference {
+  const name = reference.name === null ? nameOf(reference, broker) : undefined;
+  return name !== undefined && mayDoToTopic(broker, context, AclOperation.DESCRIBE, name)
+    ? { ...reference, name }
+    : reference;
+}
+
+function answered({ name, topicId }: Reference, error: KafkaError | null) {
+  return { name, topicId, errorCode: error?.errorCode ?? ErrorCode.NONE, errorMessage: error?.message ?? null };
+}
+
+export const deleteTopics = handler({
+  request: deleteTopicsRequest,
+  response: deleteTopicsResponse,
+  access: 'byHandler',
+  isAdministrative: true,
+  forwarding: 'always',
+  pieces: [{ entries: ['topics'], answers: ['responses'] }],
+
+  async handle(request, context, broker) {
+    const { apiVersion } = context;
+    if (!broker.config.deleteTopicEnable) {
+      throw apiVersion < 3
+        ? new KafkaError('INVALID_REQUEST', 'This version does not support topic deletion.')
+        : new KafkaError('TOPIC_DELETION_DISABLED', 'Topic deletion is disabled.');
+    }
+    const wanted = references(request, apiVersion);
+    const mayDeleteAll = mayDoToCluster(broker, context, AclOperation.DELETE);
+    /** By name or id, so that each topic is answered once. */
+    const refused = new Map<string, ReturnType<typeof answered>>();
+    const allowed: Reference[] = [];
+    for (const reference of wanted) {
+      const error = refusal(reference, context, broker, mayDeleteAll);
+      if (error === undefined) allowed.push(reference);
+      else
+        refused.set(
+          `${reference.topicId} ${reference.name}`,
+          answered(withVisibleName(reference, context, broker), error),
+        );
+    }
+    const topics = allowed.map(({ name, topicId }) => (name === null ? { topicId } : { name }));
+    const admit = (partitions: number) => context.quota?.mutate(partitions, context.apiVersion >= FIRST_STRICT_VERSION);
+    const deleted = await broker.controller.write((state) => decide(state, topics, admit));
+    return { responses: [...refused.values(), ...deleted.map((topic) => answered(topic, topic.error))] };
+  },
+
+  failed(request, error, { apiVersion }) {
+    // As in Kafka, a topic that occurs twice is answered once.
+    const distinct = new Map(
+      references(request, apiVersion).map((topic) => [textKey(topic.name ?? topic.topicId), topic]),
+    );
+    return { responses: Array.from(distinct.values(), (topic) => answered(topic, error)) };
+  },
+});

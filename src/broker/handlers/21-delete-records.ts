@@ -1,0 +1,101 @@
+/** DeleteRecords (KIP-107): moves the log start to an offset or to the high watermark (−1), on all live replicas. */
+import { ErrorCode, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
+import { deleteRecordsRequest, deleteRecordsResponse } from '../../../protocol/schema/21-delete-records.ts';
+import { isInternalTopic, REMOTE_METADATA_TOPIC } from '../config/system-topics.ts';
+import type { TopicPartition } from '../log/log.ts';
+import { AclOperation } from '../metadata/image/acls.ts';
+import type { Partition } from '../replication/partition.ts';
+import { checkTopicAccess } from './access/access.ts';
+import type { BrokerContext } from './context.ts';
+import { handler } from './handler.ts';
+import type { RequestContext } from './request-context.ts';
+
+export const deleteRecords = handler({
+  request: deleteRecordsRequest,
+  response: deleteRecordsResponse,
+  access: 'byHandler',
+  isAdministrative: true,
+  pieces: [{ entries: ['topics', 'partitions'], answers: ['topics', 'partitions'] }],
+
+  async handle(request, context, broker) {
+    const topics = request.topics.map(({ name, partitions }) => ({
+      name,
+      partitions: partitions.map(({ partitionIndex, offset }) =>
+        begin({ topic: name, partition: partitionIndex }, offset, context, broker),
+      ),
+    }));
+    const deletions = topics.flatMap(({ partitions }) => partitions);
+    const unfinished = deletions.filter((deletion) => !isOver(deletion));
+    if (unfinished.length > 0) {
+      await new Promise<void>((complete) => {
+        broker.parked.park({
+          operation: 'DeleteRecords',
+          keys: [...new Set(unfinished.map(({ partition }) => partition!.name))],
+          timeoutMs: request.timeoutMs,
+          isSatisfied: () => unfinished.filter((deletion) => !isOver(deletion)).length === 0,
+          complete: () => complete(),
+        });
+      });
+    }
+    return { topics };
+  },
+
+  failed(request, { errorCode }) {
+    return {
+      topics: request.topics.map(({ name, partitions }) => ({
+        name,
+        partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, errorCode, lowWatermark: -1 })),
+      })),
+    };
+  },
+});
+
+/** One partition's part of the answer. */
+interface Deletion {
+  readonly partitionIndex: number;
+  errorCode: number;
+  lowWatermark: number;
+  /** Defined while some replicas begin before `offset`. */
+  partition: Partition | undefined;
+  readonly offset: number;
+}
+
+function begin(
+  { topic, partition: partitionIndex }: TopicPartition,
+  wanted: number,
+  context: RequestContext,
+  broker: BrokerContext,
+): Deletion {
+  try {
+    checkTopicAccess(broker, context, AclOperation.DELETE, topic);
+    // Apache Kafka accepts the topic for remote metadata, and then no longer finds the remote segments.
+    if (isInternalTopic(topic) || topic === REMOTE_METADATA_TOPIC) {
+      throw new KafkaError('INVALID_TOPIC_EXCEPTION', `records of internal topic ${topic} cannot be deleted`);
+    }
+    const partition = broker.replicas.get({ topic, partition: partitionIndex });
+    partition.checkLeader(-1);
+    const offset = partition.deleteRecordsBefore(wanted);
+    const { lowWatermark } = partition.leader;
+    return { partitionIndex, errorCode: ErrorCode.REQUEST_TIMED_OUT, lowWatermark, partition, offset };
+  } catch (thrown) {
+    const { errorCode } = toKafkaError(thrown);
+    return { partitionIndex, errorCode, lowWatermark: -1, partition: undefined, offset: wanted };
+  }
+}
+
+/** Whether the answer is ready: all live replicas begin at the offset or later, or the leadership ended. */
+function isOver(deletion: Deletion): boolean {
+  const { partition, offset } = deletion;
+  if (partition === undefined) return true;
+  try {
+    const { lowWatermark } = partition.leader;
+    if (lowWatermark < offset) return false;
+    deletion.errorCode = ErrorCode.NONE;
+    deletion.lowWatermark = lowWatermark;
+  } catch (thrown) {
+    deletion.errorCode = toKafkaError(thrown).errorCode;
+    deletion.lowWatermark = -1;
+  }
+  deletion.partition = undefined;
+  return true;
+}

@@ -1,0 +1,132 @@
+/**
+ * AddPartitionsToTxn (KIP-98, KIP-890). Clients send versions 0–3 with one transaction, brokers version 4 and later with
+ * several. Brokers add partitions for newer clients, or only ask whether partitions belong to a transaction.
+ */
+import { type ErrorName, toKafkaError } from '../../../protocol/errors.ts';
+import {
+  addPartitionsToTxnRequest,
+  addPartitionsToTxnResponse,
+} from '../../../protocol/schema/24-add-partitions-to-txn.ts';
+import type { Decoded } from '../../../protocol/schema/table.ts';
+import { isInternalTopic } from '../config/system-topics.ts';
+import type { PartitionsRequest } from '../coordinator/transaction/requests.ts';
+import { AclOperation } from '../metadata/image/acls.ts';
+import { checkTransactionalIdAccess, clusterForbidden, mayActAsNode, mayDoToTopic } from './access/access.ts';
+import type { BrokerContext } from './context.ts';
+import { handler } from './handler.ts';
+import type { RequestContext } from './request-context.ts';
+import { fencingErrorCode } from './shared/fencing-error.ts';
+
+type Topics = Decoded<typeof addPartitionsToTxnRequest>['v3AndBelowTopics'];
+
+const FIRST_VERSION_OF_BROKERS = 4;
+const FIRST_VERSION_WITH_PRODUCER_FENCED = 2;
+
+export const addPartitionsToTxn = handler({
+  request: addPartitionsToTxnRequest,
+  response: addPartitionsToTxnResponse,
+  access: 'byHandler',
+  // The partitions of one transaction are added all or none, so they stay together.
+  pieces: [{ entries: ['transactions'], answers: ['resultsByTransaction'] }],
+
+  async handle(request, context, broker) {
+    if (context.apiVersion < FIRST_VERSION_OF_BROKERS) {
+      const transactionalId = request.v3AndBelowTransactionalId;
+      checkTransactionalIdAccess(broker, context, AclOperation.WRITE, transactionalId);
+      const transaction = {
+        transactionalId,
+        producerId: request.v3AndBelowProducerId,
+        producerEpoch: request.v3AndBelowProducerEpoch,
+        verifyOnly: false,
+        topics: request.v3AndBelowTopics,
+      };
+      return { resultsByTopicV3AndBelow: await answer(transaction, context, broker) };
+    }
+    if (!mayActAsNode(broker, context)) throw clusterForbidden();
+    const resultsByTransaction = await Promise.all(
+      request.transactions.map(async (transaction) => ({
+        transactionalId: transaction.transactionalId,
+        topicResults: await answer(transaction, context, broker),
+      })),
+    );
+    return { resultsByTransaction };
+  },
+
+  failed({ v3AndBelowTopics }, { error, errorCode }, { apiVersion }) {
+    if (apiVersion >= FIRST_VERSION_OF_BROKERS) return { errorCode };
+    return { resultsByTopicV3AndBelow: results(v3AndBelowTopics, apiVersion, () => error) };
+  },
+});
+
+type Transaction = Decoded<typeof addPartitionsToTxnRequest>['transactions'][number];
+
+/** If one partition is refused, none is added. */
+async function answer(
+  { topics, verifyOnly, ...producer }: Transaction,
+  context: RequestContext,
+  broker: BrokerContext,
+) {
+  const { apiVersion } = context;
+  const refusals = new Map<string, ErrorName>();
+  const partitions = topics.flatMap(({ name: topic, partitions }) =>
+    partitions.map((partition) => ({ topic, partition })),
+  );
+  for (const { topic, partition } of partitions) {
+    const refusal = refusalOf(topic, partition, context, broker);
+    if (refusal !== undefined) refusals.set(`${topic}-${partition}`, refusal);
+  }
+  if (refusals.size > 0) {
+    return results(
+      topics,
+      apiVersion,
+      (topic, partition) => refusals.get(`${topic}-${partition}`) ?? 'OPERATION_NOT_ATTEMPTED',
+    );
+  }
+  const request: PartitionsRequest = { ...producer, partitions };
+  if (verifyOnly) {
+    const errors = (await broker.transactions.verifyPartitions(request)).values();
+    return results(topics, apiVersion, () => errors.next().value!);
+  }
+  const error = await added(request, apiVersion, broker);
+  return results(topics, apiVersion, () => error);
+}
+
+async function added(request: PartitionsRequest, apiVersion: number, broker: BrokerContext): Promise<ErrorName> {
+  try {
+    // Only clients with transaction.version 2 leave it to brokers to add partitions.
+    const transactionVersion = apiVersion < FIRST_VERSION_OF_BROKERS ? 0 : 2;
+    await broker.transactions.addPartitions({ ...request, transactionVersion });
+    return 'NONE';
+  } catch (failure) {
+    return toKafkaError(failure).error;
+  }
+}
+
+/** Brokers have already checked their client's permissions. */
+function refusalOf(
+  topic: string,
+  partition: number,
+  context: RequestContext,
+  broker: BrokerContext,
+): ErrorName | undefined {
+  const isFromClient = context.apiVersion < FIRST_VERSION_OF_BROKERS;
+  if (isFromClient && (isInternalTopic(topic) || !mayDoToTopic(broker, context, AclOperation.WRITE, topic))) {
+    return 'TOPIC_AUTHORIZATION_FAILED';
+  }
+  const exists = broker.image().topicsByName.get(topic)?.partitions.has(partition) === true;
+  return exists ? undefined : 'UNKNOWN_TOPIC_OR_PARTITION';
+}
+
+function results(topics: Topics, apiVersion: number, errorOf: (topic: string, partition: number) => ErrorName) {
+  return topics.map(({ name, partitions }) => ({
+    name,
+    resultsByPartition: partitions.map((partitionIndex) => ({
+      partitionIndex,
+      partitionErrorCode: fencingErrorCode(
+        errorOf(name, partitionIndex),
+        apiVersion,
+        FIRST_VERSION_WITH_PRODUCER_FENCED,
+      ),
+    })),
+  }));
+}

@@ -1,0 +1,28 @@
+/** AddOffsetsToTxn: clients before transaction.version 2 add a group's offsets to their transaction (KIP-98). */
+import { ErrorCode } from '../../../protocol/errors.ts';
+import { addOffsetsToTxnRequest, addOffsetsToTxnResponse } from '../../../protocol/schema/25-add-offsets-to-txn.ts';
+import { GROUP_METADATA_TOPIC } from '../config/system-topics.ts';
+import { AclOperation } from '../metadata/image/acls.ts';
+import { checkTransactionalIdAccess, groupForbidden, mayDoToGroup } from './access/access.ts';
+import { handler } from './handler.ts';
+import { fencingErrorCode } from './shared/fencing-error.ts';
+
+const FIRST_VERSION_WITH_PRODUCER_FENCED = 2;
+
+export const addOffsetsToTxn = handler({
+  request: addOffsetsToTxnRequest,
+  response: addOffsetsToTxnResponse,
+  access: 'byHandler',
+
+  async handle({ groupId, ...producer }, context, broker) {
+    checkTransactionalIdAccess(broker, context, AclOperation.WRITE, producer.transactionalId);
+    if (!mayDoToGroup(broker, context, AclOperation.READ, groupId)) throw groupForbidden(groupId);
+    const partitions = [{ topic: GROUP_METADATA_TOPIC, partition: broker.groups.partitionFor(groupId) }];
+    await broker.transactions.addPartitions({ ...producer, partitions, transactionVersion: 0 });
+    return { errorCode: ErrorCode.NONE };
+  },
+
+  failed: (_request, failure, { apiVersion }) => ({
+    errorCode: fencingErrorCode(failure, apiVersion, FIRST_VERSION_WITH_PRODUCER_FENCED),
+  }),
+});

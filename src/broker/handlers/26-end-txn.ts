@@ -1,0 +1,28 @@
+/** EndTxn: commits or aborts (KIP-98). From version 5 on the answer contains the next epoch (KIP-890). */
+import { ErrorCode } from '../../../protocol/errors.ts';
+import { endTxnRequest, endTxnResponse } from '../../../protocol/schema/26-end-txn.ts';
+import { AclOperation } from '../metadata/image/acls.ts';
+import { checkTransactionalIdAccess } from './access/access.ts';
+import { handler } from './handler.ts';
+import { fencingErrorCode } from './shared/fencing-error.ts';
+
+const FIRST_VERSION_WITH_PRODUCER_FENCED = 2;
+/** Clients choose this version if the cluster has transaction.version 2. */
+const FIRST_VERSION_WITH_EPOCH_BUMP = 5;
+
+export const endTxn = handler({
+  request: endTxnRequest,
+  response: endTxnResponse,
+  access: 'byHandler',
+
+  async handle(request, context, broker) {
+    checkTransactionalIdAccess(broker, context, AclOperation.WRITE, request.transactionalId);
+    const transactionVersion = context.apiVersion < FIRST_VERSION_WITH_EPOCH_BUMP ? 0 : 2;
+    const producer = await broker.transactions.endTransaction({ ...request, transactionVersion });
+    return { errorCode: ErrorCode.NONE, ...producer };
+  },
+
+  failed: (_request, failure, { apiVersion }) => ({
+    errorCode: fencingErrorCode(failure, apiVersion, FIRST_VERSION_WITH_PRODUCER_FENCED),
+  }),
+});

@@ -1,0 +1,94 @@
+/**
+ * WriteTxnMarkers (KIP-98, KIP-890): ends transactions on partitions that this broker leads. Sent by transaction
+ * coordinators, and by administrators who abort a hanging transaction (KIP-664).
+ */
+import { ErrorCode, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
+import { buildEndTxnMarker } from '../../../protocol/records/control.ts';
+import { writeTxnMarkersRequest, writeTxnMarkersResponse } from '../../../protocol/schema/27-write-txn-markers.ts';
+import type { Decoded } from '../../../protocol/schema/table.ts';
+import { GROUP_METADATA_TOPIC } from '../config/system-topics.ts';
+import type { TopicPartition } from '../log/log.ts';
+import { AclOperation } from '../metadata/image/acls.ts';
+import { clusterForbidden, mayActAsNode, mayDoToCluster } from './access/access.ts';
+import type { BrokerContext } from './context.ts';
+import { handler } from './handler.ts';
+import { appendCommitted } from './shared/append-committed.ts';
+
+type Marker = Decoded<typeof writeTxnMarkersRequest>['markers'][number];
+
+export const writeTxnMarkers = handler({
+  request: writeTxnMarkersRequest,
+  response: writeTxnMarkersResponse,
+  access: 'byHandler',
+  // Each piece waits for its commits, so the markers of a transaction with a few thousand partitions stay together.
+  pieces: [
+    {
+      entries: ['markers', 'topics', 'partitionIndexes'],
+      answers: ['markers', 'topics', 'partitions'],
+      fromElements: 10_000,
+    },
+  ],
+
+  async handle({ markers }, context, broker) {
+    const isAllowed = mayDoToCluster(broker, context, AclOperation.ALTER) || mayActAsNode(broker, context);
+    if (!isAllowed) throw clusterForbidden();
+    context.quota?.exempt();
+    return answer(markers, (marker, partition) => write(marker, partition, broker));
+  },
+
+  failed: ({ markers }, { errorCode }) => ({
+    markers: markers.map(({ producerId, topics }) => ({
+      producerId,
+      topics: topics.map(({ name, partitionIndexes }) => ({
+        name,
+        partitions: partitionIndexes.map((partitionIndex) => ({ partitionIndex, errorCode })),
+      })),
+    })),
+  }),
+});
+
+/** Writes all markers at the same time. */
+async function answer(
+  markers: readonly Marker[],
+  writeMarker: (marker: Marker, partition: TopicPartition) => Promise<void>,
+) {
+  const errorOf = (marker: Marker, partition: TopicPartition): Promise<number> =>
+    writeMarker(marker, partition).then(
+      () => ErrorCode.NONE,
+      (failure: unknown) => toKafkaError(failure).errorCode,
+    );
+  return {
+    markers: await Promise.all(
+      markers.map(async (marker) => ({
+        producerId: marker.producerId,
+        topics: await Promise.all(
+          marker.topics.map(async ({ name, partitionIndexes }) => ({
+            name,
+            partitions: await Promise.all(
+              partitionIndexes.map(async (partitionIndex) => ({
+                partitionIndex,
+                errorCode: await errorOf(marker, { topic: name, partition: partitionIndex }),
+              })),
+            ),
+          })),
+        ),
+      })),
+    ),
+  };
+}
+
+/** Resolves when the marker is committed. */
+async function write(marker: Marker, { topic, partition }: TopicPartition, broker: BrokerContext): Promise<void> {
+  const found = broker.replicas.find(topic, partition);
+  if (found === undefined || found.log.isOffline) {
+    throw new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `${topic}-${partition} is not on this broker`);
+  }
+  const { producerId, producerEpoch, coordinatorEpoch, transactionResult: committed, transactionVersion } = marker;
+  const end = { producerId, producerEpoch, coordinatorEpoch };
+  if (topic === GROUP_METADATA_TOPIC) {
+    await broker.groups.endTransaction({ ...end, partition, committed, transactionVersion });
+    return;
+  }
+  const batch = buildEndTxnMarker({ ...end, type: committed ? 'commit' : 'abort', timestamp: broker.clock.now() });
+  await appendCommitted(found, batch, { transactionVersion }, broker);
+}

@@ -1,0 +1,68 @@
+/**
+ * TxnOffsetCommit (KIP-98). From version 3 on with the member (KIP-447), from 5 on without AddOffsetsToTxn (KIP-890),
+ * from 6 on with topic ids.
+ */
+
+import type { ErrorName } from '../../../protocol/errors.ts';
+import { txnOffsetCommitRequest, txnOffsetCommitResponse } from '../../../protocol/schema/28-txn-offset-commit.ts';
+import type { CommitRequest } from '../coordinator/group/requests.ts';
+import { AclOperation } from '../metadata/image/acls.ts';
+import { checkTransactionalIdAccess, groupForbidden, mayDoToGroup } from './access/access.ts';
+import { handler } from './handler.ts';
+import { poolClientOf } from './request-context.ts';
+import { answerCommits } from './shared/commit-responses.ts';
+
+const FIRST_VERSION_WITH_TOPIC_IDS = 6;
+const FIRST_VERSION_THAT_ADDS_PARTITIONS = 5;
+/** Older clients do not know TRANSACTION_ABORTABLE. */
+const FIRST_VERSION_WITH_ABORTABLE = 4;
+/** Older producers fail if the group is being loaded (KAFKA-7296). */
+const FIRST_VERSION_WITH_LOADING = 2;
+/** Errors of groups for which clients before version 6 know only ILLEGAL_GENERATION. */
+const NEW_ERRORS: ReadonlySet<ErrorName> = new Set(['GROUP_ID_NOT_FOUND', 'STALE_MEMBER_EPOCH']);
+
+export const txnOffsetCommit = handler({
+  request: txnOffsetCommitRequest,
+  response: txnOffsetCommitResponse,
+  access: 'byHandler',
+
+  async handle(request, context, broker) {
+    const { transactionalId, producerId, producerEpoch, groupId, memberId, groupInstanceId } = request;
+    checkTransactionalIdAccess(broker, context, AclOperation.WRITE, transactionalId);
+    if (!mayDoToGroup(broker, context, AclOperation.READ, groupId)) throw groupForbidden(groupId);
+    const commit = (offsets: CommitRequest['offsets']) =>
+      broker.groups.commitTransactionalOffsets(
+        {
+          transactionalId,
+          producerId,
+          producerEpoch,
+          groupId,
+          memberId,
+          groupInstanceId,
+          generationId: request.generationIdOrMemberEpoch,
+          offsets,
+          addsPartition: context.apiVersion >= FIRST_VERSION_THAT_ADDS_PARTITIONS,
+        },
+        poolClientOf(context),
+      );
+    const byId = context.apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS;
+    const topics = await answerCommits(request.topics, byId, context, broker, commit, errorFor);
+    return { topics };
+  },
+
+  failed: (request, { errorCode }) => ({
+    topics: request.topics.map(({ name, topicId, partitions }) => ({
+      name,
+      topicId,
+      partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, errorCode })),
+    })),
+  }),
+});
+
+function errorFor(apiVersion: number, error: ErrorName): ErrorName {
+  if (error === 'COORDINATOR_LOAD_IN_PROGRESS' && apiVersion < FIRST_VERSION_WITH_LOADING) {
+    return 'COORDINATOR_NOT_AVAILABLE';
+  }
+  if (error === 'TRANSACTION_ABORTABLE' && apiVersion < FIRST_VERSION_WITH_ABORTABLE) return 'INVALID_TXN_STATE';
+  return NEW_ERRORS.has(error) && apiVersion < FIRST_VERSION_WITH_TOPIC_IDS ? 'ILLEGAL_GENERATION' : error;
+}

@@ -1,0 +1,31 @@
+/** CreateAcls (KIP-140, KIP-290). */
+import { ErrorCode } from '../../../protocol/errors.ts';
+import { createAclsRequest, createAclsResponse } from '../../../protocol/schema/30-create-acls.ts';
+import { createAcls as decide } from '../metadata/control/acl-control.ts';
+import { checkSecurity } from './access/acl-responses.ts';
+import { handler } from './handler.ts';
+
+export const createAcls = handler({
+  request: createAclsRequest,
+  response: createAclsResponse,
+  access: { cluster: 'ALTER' },
+  isAdministrative: true,
+  forwarding: 'always',
+  pieces: [{ entries: ['creations'], answers: ['results'] }],
+
+  async handle({ creations }, _context, broker) {
+    checkSecurity(broker, '.');
+    const acls = creations.map(({ resourcePatternType, ...acl }) => ({ ...acl, patternType: resourcePatternType }));
+    const created = await broker.controller.write((state, { random }) => decide(state, random, acls));
+    return {
+      results: created.map((error) => ({
+        errorCode: error?.errorCode ?? ErrorCode.NONE,
+        errorMessage: error?.message ?? '',
+      })),
+    };
+  },
+
+  failed: ({ creations }, { errorCode, message }) => ({
+    results: creations.map(() => ({ errorCode, errorMessage: message })),
+  }),
+});

@@ -1,0 +1,47 @@
+/** DescribeConfigs (KIP-133, KIP-226 synonyms, KIP-412 loggers, KIP-714 client metrics, KIP-848 groups). */
+import { KafkaError } from '../../../protocol/errors.ts';
+import { describeConfigsRequest, describeConfigsResponse } from '../../../protocol/schema/32-describe-configs.ts';
+import { AclOperation } from '../metadata/image/acls.ts';
+import { ConfigResource } from '../metadata/image/image.ts';
+import { checkConfigAccess } from './access/access.ts';
+import { handler } from './handler.ts';
+import { describeResources } from './shared/described-resources.ts';
+
+const TYPES: ReadonlySet<number> = new Set(Object.values(ConfigResource));
+
+export const describeConfigs = handler({
+  request: describeConfigsRequest,
+  response: describeConfigsResponse,
+  access: 'byHandler',
+
+  async handle(request, context, broker) {
+    const unknown = request.resources.find(({ resourceType }) => !TYPES.has(resourceType));
+    if (unknown !== undefined) {
+      const { resourceType, resourceName } = unknown;
+      throw new KafkaError('INVALID_REQUEST', `Unexpected resource type ${resourceType} for resource ${resourceName}`);
+    }
+    const describe = (resourceType: number, resourceName: string, keys: readonly string[]) => {
+      checkConfigAccess(broker, context, AclOperation.DESCRIBE_CONFIGS, resourceType, resourceName);
+      const configs = broker.describeConfigs(resourceType, resourceName);
+      const isOfThisBroker = resourceType === ConfigResource.BROKER && resourceName !== '';
+      const reports = isOfThisBroker ? broker.describeReports(keys) : [];
+      return reports.length === 0 ? configs : [...configs, ...reports];
+    };
+    // A request of 40 KB can have an answer of 200 MB, and a client can send many at once.
+    if (!(await context.answerTurn())) return null;
+    const results = await describeResources(request, describe, broker.scheduler.slices().begin());
+    return { results };
+  },
+
+  failed(request, { errorCode, message }) {
+    return {
+      results: request.resources.map(({ resourceType, resourceName }) => ({
+        errorCode,
+        errorMessage: message,
+        resourceType,
+        resourceName,
+        configs: [],
+      })),
+    };
+  },
+});

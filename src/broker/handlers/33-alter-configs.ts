@@ -1,0 +1,29 @@
+/** AlterConfigs, the old API: configs that are not in the request are reset to their defaults. */
+import { alterConfigsRequest, alterConfigsResponse } from '../../../protocol/schema/33-alter-configs.ts';
+import { alterConfigs as decide } from '../metadata/control/config-control.ts';
+import { handler } from './handler.ts';
+import { alteredByController, alterResources, failedResources } from './shared/config-alterations.ts';
+
+const api = { request: alterConfigsRequest, response: alterConfigsResponse };
+
+export const alterConfigs = handler({
+  ...api,
+  access: 'byHandler',
+  isAdministrative: true,
+  forwarding: 'byHandler',
+  pieces: [{ entries: ['resources'], answers: ['responses'] }],
+
+  async handle({ resources, validateOnly }, context, broker) {
+    const responses = await alterResources(resources, context, broker, {
+      mayBeNull: () => false,
+      check: (resource) => decide(broker.image(), broker.configRules, [resource], true),
+      ask: (rest) =>
+        broker.listenerType === 'controller'
+          ? broker.controller.write((state, { config }) => decide(state, config, rest, validateOnly))
+          : alteredByController(broker.forward(api, { resources: rest, validateOnly }, context)),
+    });
+    return { responses };
+  },
+
+  failed: ({ resources }, error) => ({ responses: failedResources(resources, error) }),
+});

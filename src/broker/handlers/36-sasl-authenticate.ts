@@ -1,0 +1,19 @@
+/** SaslAuthenticate (KIP-152, KIP-368 session lifetime): a token of the chosen mechanism. */
+import { KafkaError } from '../../../protocol/errors.ts';
+import { saslAuthenticateRequest, saslAuthenticateResponse } from '../../../protocol/schema/36-sasl-authenticate.ts';
+import { handler } from './handler.ts';
+
+export const saslAuthenticate = handler({
+  request: saslAuthenticateRequest,
+  response: saslAuthenticateResponse,
+  access: 'everybody',
+  forwarding: 'never',
+
+  handle({ authBytes }, { apiVersion, session: { sasl } }) {
+    const answer = sasl?.authenticate(authBytes, apiVersion) ?? null;
+    if (answer !== null) return answer;
+    throw new KafkaError('ILLEGAL_SASL_STATE', 'SaslAuthenticate request received after successful authentication');
+  },
+
+  failed: (_request, { errorCode, message }) => ({ errorCode, errorMessage: message, authBytes: Buffer.alloc(0) }),
+});

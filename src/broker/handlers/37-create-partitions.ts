@@ -1,0 +1,49 @@
+/** CreatePartitions (KIP-195). The new partitions are usable when this returns. */
+import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
+import { createPartitionsRequest, createPartitionsResponse } from '../../../protocol/schema/37-create-partitions.ts';
+import { createPartitions as decide } from '../metadata/control/topic-control.ts';
+import { AclOperation } from '../metadata/image/acls.ts';
+import { mayDoToTopic } from './access/access.ts';
+import { handler } from './handler.ts';
+
+/** Earlier versions are delayed when they exceed `controller_mutation_rate`, but not refused. */
+const FIRST_STRICT_VERSION = 3;
+
+export const createPartitions = handler({
+  request: createPartitionsRequest,
+  response: createPartitionsResponse,
+  access: 'byHandler',
+  isAdministrative: true,
+  forwarding: 'always',
+  pieces: [{ entries: ['topics'], answers: ['results'] }],
+
+  async handle({ topics, validateOnly }, context, broker) {
+    const mayAlter = (name: string): boolean => mayDoToTopic(broker, context, AclOperation.ALTER, name);
+    const times = new Map<string, number>();
+    for (const { name } of topics) times.set(name, (times.get(name) ?? 0) + 1);
+    const accepted = topics.filter(({ name }) => times.get(name) === 1 && mayAlter(name));
+    const admit = (partitions: number) => context.quota?.mutate(partitions, context.apiVersion >= FIRST_STRICT_VERSION);
+    const results = await broker.controller.write((state, ports) =>
+      decide(state, ports, { topics: accepted, validateOnly }, admit),
+    );
+    const twice = [...times].filter(([, count]) => count > 1);
+    const duplicate = new KafkaError('INVALID_REQUEST', 'Duplicate topic name.');
+    return {
+      results: [
+        ...twice.map(([name]) => ({ name, errorCode: duplicate.errorCode, errorMessage: duplicate.message })),
+        ...[...times.keys()]
+          .filter((name) => times.get(name) === 1 && !mayAlter(name))
+          .map((name) => ({ name, errorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED, errorMessage: null })),
+        ...results.map(({ name, error }) => ({
+          name,
+          errorCode: error?.errorCode ?? ErrorCode.NONE,
+          errorMessage: error?.message ?? null,
+        })),
+      ],
+    };
+  },
+
+  failed: ({ topics }, { errorCode, message }) => ({
+    results: topics.map(({ name }) => ({ name, errorCode, errorMessage: message })),
+  }),
+});

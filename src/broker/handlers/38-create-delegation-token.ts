@@ -1,0 +1,70 @@
+/** CreateDelegationToken (KIP-48, KIP-373 for other users). */
+import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
+import {
+  createDelegationTokenRequest,
+  createDelegationTokenResponse,
+} from '../../../protocol/schema/38-create-delegation-token.ts';
+import { createToken as decide } from '../metadata/control/token-control.ts';
+import { AclOperation, ResourceType } from '../metadata/image/acls.ts';
+import { principalName } from '../security/principal.ts';
+import { isAllowed } from './access/access.ts';
+import { checkTokenRequest, namedOr, wirePrincipal } from './access/token-requests.ts';
+import { handler } from './handler.ts';
+import type { RequestContext } from './request-context.ts';
+
+const FIRST_VERSION_WITH_REQUESTER = 3;
+const NO_TOKEN = {
+  issueTimestampMs: -1,
+  expiryTimestampMs: -1,
+  maxTimestampMs: -1,
+  tokenId: '',
+  hmac: Buffer.alloc(0),
+};
+
+export const createDelegationToken = handler({
+  request: createDelegationTokenRequest,
+  response: createDelegationTokenResponse,
+  access: 'byHandler',
+  isAdministrative: true,
+  check: checkTokenRequest,
+  forwarding: 'always',
+
+  async handle({ ownerPrincipalType, ownerPrincipalName, renewers, maxLifetimeMs }, context, broker) {
+    const requester = principalName(context.principal);
+    const owner = namedOr(context, { type: ownerPrincipalType, name: ownerPrincipalName });
+    if (owner !== requester && !isAllowed(broker, context, AclOperation.CREATE_TOKENS, ResourceType.USER, owner)) {
+      throw new KafkaError('DELEGATION_TOKEN_AUTHORIZATION_FAILED', `${requester} may not create tokens of ${owner}`);
+    }
+    const creation = {
+      owner,
+      requester,
+      renewers: renewers.map((renewer) => principalName({ type: renewer.principalType, name: renewer.principalName })),
+      maxLifetimeMs,
+    };
+    const { token, hmac } = await broker.controller.write((state, ports) => decide(state, ports, creation));
+    return {
+      ...principals(owner, requester, context),
+      errorCode: ErrorCode.NONE,
+      issueTimestampMs: token.issueTimestamp,
+      expiryTimestampMs: token.expirationTimestamp,
+      maxTimestampMs: token.maxTimestamp,
+      tokenId: token.tokenId,
+      hmac,
+    };
+  },
+
+  failed({ ownerPrincipalType, ownerPrincipalName }, { errorCode }, context) {
+    const owner = namedOr(context, { type: ownerPrincipalType, name: ownerPrincipalName });
+    return { ...principals(owner, principalName(context.principal), context), errorCode, ...NO_TOKEN };
+  },
+});
+
+function principals(owner: string, requester: string, { apiVersion }: RequestContext) {
+  if (apiVersion < FIRST_VERSION_WITH_REQUESTER) return wirePrincipal(owner);
+  const { principalType, principalName: name } = wirePrincipal(requester);
+  return {
+    ...wirePrincipal(owner),
+    tokenRequesterPrincipalType: principalType,
+    tokenRequesterPrincipalName: name,
+  };
+}

@@ -1,0 +1,27 @@
+/** ExpireDelegationToken (KIP-48): changes the expiry time. A negative period deletes the token at once. */
+import { ErrorCode } from '../../../protocol/errors.ts';
+import {
+  expireDelegationTokenRequest,
+  expireDelegationTokenResponse,
+} from '../../../protocol/schema/40-expire-delegation-token.ts';
+import { expireToken as decide } from '../metadata/control/token-control.ts';
+import { principalName } from '../security/principal.ts';
+import { checkTokenRequest } from './access/token-requests.ts';
+import { handler } from './handler.ts';
+
+export const expireDelegationToken = handler({
+  request: expireDelegationTokenRequest,
+  response: expireDelegationTokenResponse,
+  access: 'byHandler',
+  isAdministrative: true,
+  check: checkTokenRequest,
+  forwarding: 'always',
+
+  async handle({ hmac, expiryTimePeriodMs }, context, broker) {
+    const change = { principal: principalName(context.principal), hmac, periodMs: expiryTimePeriodMs };
+    const expiryTimestampMs = await broker.controller.write((state, ports) => decide(state, ports, change));
+    return { errorCode: ErrorCode.NONE, expiryTimestampMs };
+  },
+
+  failed: (_request, { errorCode }) => ({ errorCode, expiryTimestampMs: -1 }),
+});

@@ -1,0 +1,32 @@
+/** DeleteGroups (KIP-229). Each group succeeds or fails separately. */
+import { ErrorCode, toKafkaError } from '../../../protocol/errors.ts';
+import { deleteGroupsRequest, deleteGroupsResponse } from '../../../protocol/schema/42-delete-groups.ts';
+import { AclOperation } from '../metadata/image/acls.ts';
+import { groupForbidden, mayDoToGroup } from './access/access.ts';
+import { handler } from './handler.ts';
+
+export const deleteGroups = handler({
+  request: deleteGroupsRequest,
+  response: deleteGroupsResponse,
+  access: 'byHandler',
+  isAdministrative: true,
+  pieces: [{ entries: ['groupsNames'], answers: ['results'] }],
+
+  async handle({ groupsNames }, context, broker) {
+    const results = [...new Set(groupsNames)].map(async (groupId) => {
+      try {
+        if (!mayDoToGroup(broker, context, AclOperation.DELETE, groupId)) throw groupForbidden(groupId);
+        await broker.groups.delete(groupId);
+        return { groupId, errorCode: ErrorCode.NONE };
+      } catch (failure) {
+        const { errorCode, message } = toKafkaError(failure);
+        return { groupId, errorCode, errorMessage: message };
+      }
+    });
+    return { results: await Promise.all(results) };
+  },
+
+  failed: (request, { errorCode, message }) => ({
+    results: request.groupsNames.map((groupId) => ({ groupId, errorCode, errorMessage: message })),
+  }),
+});

@@ -1,0 +1,44 @@
+/** ElectLeaders (KIP-460): elects preferred leaders, or any for partitions without one. */
+import { ErrorCode } from '../../../protocol/errors.ts';
+import { electLeadersRequest, electLeadersResponse } from '../../../protocol/schema/43-elect-leaders.ts';
+import { electLeaders as decide } from '../metadata/control/leader-election.ts';
+import { handler } from './handler.ts';
+
+export const electLeaders = handler({
+  request: electLeadersRequest,
+  response: electLeadersResponse,
+  access: { cluster: 'ALTER' },
+  isAdministrative: true,
+  forwarding: 'always',
+  pieces: [
+    {
+      entries: ['topicPartitions', 'partitions'],
+      answers: ['replicaElectionResults', 'partitionResult'],
+    },
+  ],
+
+  async handle({ electionType, topicPartitions }, _context, broker) {
+    const election = { electionType, topics: topicPartitions };
+    const elected = await broker.controller.write((state, { config }) => decide(state, config, election));
+    return {
+      errorCode: ErrorCode.NONE,
+      replicaElectionResults: elected.map(({ topic, partitions }) => ({
+        topic,
+        partitionResult: partitions.map(({ partition, error }) => ({
+          partitionId: partition,
+          errorCode: error?.errorCode ?? ErrorCode.NONE,
+          errorMessage: error?.message ?? null,
+        })),
+      })),
+    };
+  },
+
+  failed: ({ topicPartitions }, { errorCode, message }, { apiVersion }) => ({
+    // Version 0 has errors only for partitions.
+    errorCode: apiVersion === 0 ? ErrorCode.NONE : errorCode,
+    replicaElectionResults: (topicPartitions ?? []).map(({ topic, partitions }) => ({
+      topic,
+      partitionResult: partitions.map((partitionId) => ({ partitionId, errorCode, errorMessage: message })),
+    })),
+  }),
+});

@@ -1,0 +1,35 @@
+/** IncrementalAlterConfigs (KIP-339): SET, DELETE, APPEND and SUBTRACT. Loggers (KIP-412) support SET and DELETE. */
+import {
+  incrementalAlterConfigsRequest,
+  incrementalAlterConfigsResponse,
+} from '../../../protocol/schema/44-incremental-alter-configs.ts';
+import { incrementalAlterConfigs as decide } from '../metadata/control/config-control.ts';
+import { AlterConfigOp } from '../metadata/controller-requests.ts';
+import { handler } from './handler.ts';
+import { alteredByController, alterResources, failedResources } from './shared/config-alterations.ts';
+import { alterLoggers } from './shared/logger-levels.ts';
+
+const api = { request: incrementalAlterConfigsRequest, response: incrementalAlterConfigsResponse };
+
+export const incrementalAlterConfigs = handler({
+  ...api,
+  access: 'byHandler',
+  isAdministrative: true,
+  forwarding: 'byHandler',
+  pieces: [{ entries: ['resources'], answers: ['responses'] }],
+
+  async handle({ resources, validateOnly }, context, broker) {
+    const responses = await alterResources(resources, context, broker, {
+      alterLoggers: (resource) => alterLoggers(broker.loggers, broker.config.nodeId, resource, validateOnly),
+      mayBeNull: ({ configOperation }) => configOperation === AlterConfigOp.DELETE,
+      check: (resource) => decide(broker.image(), broker.configRules, [resource], true),
+      ask: (rest) =>
+        broker.listenerType === 'controller'
+          ? broker.controller.write((state, { config }) => decide(state, config, rest, validateOnly))
+          : alteredByController(broker.forward(api, { resources: rest, validateOnly }, context)),
+    });
+    return { responses };
+  },
+
+  failed: ({ resources }, error) => ({ responses: failedResources(resources, error) }),
+});

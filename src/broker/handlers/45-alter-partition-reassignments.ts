@@ -1,0 +1,46 @@
+/** AlterPartitionReassignments (KIP-455, KIP-860 keeps the replication factor). */
+import { ErrorCode } from '../../../protocol/errors.ts';
+import {
+  alterPartitionReassignmentsRequest,
+  alterPartitionReassignmentsResponse,
+} from '../../../protocol/schema/45-alter-partition-reassignments.ts';
+import { alterReassignments as decide } from '../metadata/control/reassignment-control.ts';
+import { handler } from './handler.ts';
+
+export const alterPartitionReassignments = handler({
+  request: alterPartitionReassignmentsRequest,
+  response: alterPartitionReassignmentsResponse,
+  access: { cluster: 'ALTER' },
+  isAdministrative: true,
+  forwarding: 'always',
+  pieces: [{ entries: ['topics', 'partitions'], answers: ['responses', 'partitions'] }],
+
+  async handle({ topics, allowReplicationFactorChange }, _context, broker) {
+    const altered = await broker.controller.write((state, { config }) =>
+      decide(state, config, { topics, allowReplicationFactorChange }),
+    );
+    return {
+      allowReplicationFactorChange,
+      errorCode: ErrorCode.NONE,
+      errorMessage: topics.length === 0 ? '' : null,
+      responses: altered.map(({ name, partitions }) => ({
+        name,
+        partitions: partitions.map(({ partitionIndex, error }) => ({
+          partitionIndex,
+          errorCode: error?.errorCode ?? ErrorCode.NONE,
+          errorMessage: error?.message ?? null,
+        })),
+      })),
+    };
+  },
+
+  failed: ({ topics, allowReplicationFactorChange }, { errorCode, message }) => ({
+    allowReplicationFactorChange,
+    errorCode,
+    errorMessage: message,
+    responses: topics.map(({ name, partitions }) => ({
+      name,
+      partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, errorCode, errorMessage: message })),
+    })),
+  }),
+});

@@ -1,0 +1,38 @@
+/** AlterUserScramCredentials (KIP-554). */
+
+import { ErrorCode } from '../../../protocol/errors.ts';
+import {
+  alterUserScramCredentialsRequest,
+  alterUserScramCredentialsResponse,
+} from '../../../protocol/schema/51-alter-user-scram-credentials.ts';
+import { textKey } from '../../common/collections/safe-keys.ts';
+import { alterScramCredentials as decide } from '../metadata/control/scram-control.ts';
+import { handler } from './handler.ts';
+
+export const alterUserScramCredentials = handler({
+  request: alterUserScramCredentialsRequest,
+  response: alterUserScramCredentialsResponse,
+  access: { cluster: 'ALTER' },
+  isAdministrative: true,
+  forwarding: 'always',
+  pieces: [
+    { entries: ['deletions'], answers: ['results'] },
+    { entries: ['upsertions'], answers: ['results'] },
+  ],
+
+  async handle(request, _context, broker) {
+    const altered = await broker.controller.write((state) => decide(state, request));
+    return {
+      results: altered.map(({ user, error }) => ({
+        user,
+        errorCode: error?.errorCode ?? ErrorCode.NONE,
+        errorMessage: error?.message ?? null,
+      })),
+    };
+  },
+
+  failed({ deletions, upsertions }, { errorCode, message }) {
+    const users = new Map([...deletions, ...upsertions].map(({ name }) => [textKey(name), name]));
+    return { results: Array.from(users.values(), (user) => ({ user, errorCode, errorMessage: message })) };
+  },
+});

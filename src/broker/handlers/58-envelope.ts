@@ -1,0 +1,73 @@
+/** Envelope (KIP-590): a request that a broker forwards for its client. */
+import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
+import { envelopeRequest, envelopeResponse } from '../../../protocol/schema/58-envelope.ts';
+import { inMemory } from '../../../protocol/wire/message-part.ts';
+import { decodePrincipal, type Principal } from '../security/principal.ts';
+import { handler } from './handler.ts';
+import { contextWithin } from './request-context.ts';
+
+const IPV4_BYTES = 4;
+const IPV6_BYTES = 16;
+const OWN_SOFTWARE = 'samsa';
+
+export const envelope = handler({
+  request: envelopeRequest,
+  response: envelopeResponse,
+  access: { cluster: 'CLUSTER_ACTION' },
+  forwarding: 'never',
+
+  async handle({ requestData, requestPrincipal, clientHostAddress }, context, broker) {
+    const principal = principalOf(requestPrincipal);
+    const clientHost = `/${addressOf(clientHostAddress)}`;
+    const forwarded = contextWithin(context, { principal, clientHost, isForwarded: true });
+    const answer = await broker.dispatchForwarded(requestData, forwarded);
+    const metadataOffset = (broker.quorum.highWatermark ?? 0) - 1;
+    return { errorCode: ErrorCode.NONE, responseData: Buffer.concat(inMemory(answer)), metadataOffset };
+  },
+
+  failed: (_request, { errorCode }) => ({ errorCode, responseData: null }),
+});
+
+/**
+ * Other Samsa brokers send requests of their HTTP users in envelopes. Apache Kafka has envelopes for controllers only, so
+ * ApiVersions does not mention this one to other software.
+ */
+export const envelopeOfUser = handler({
+  request: envelopeRequest,
+  response: envelopeResponse,
+  listeners: ['broker'],
+  isAdvertised: (_broker, clientSoftware) => clientSoftware === OWN_SOFTWARE,
+  access: { cluster: 'CLUSTER_ACTION' },
+  forwarding: 'never',
+
+  handle(request, context, broker) {
+    if (context.listenerName === broker.config.interBrokerListenerName)
+      return envelope.handle(request, context, broker);
+    throw new KafkaError('CLUSTER_AUTHORIZATION_FAILED', 'envelopes are accepted only on the listener between brokers');
+  },
+
+  failed: envelope.failed,
+});
+
+function principalOf(bytes: Buffer | null): Principal {
+  try {
+    if (bytes !== null) return decodePrincipal(bytes);
+  } catch (cause) {
+    throw new KafkaError('PRINCIPAL_DESERIALIZATION_FAILURE', 'the principal of the envelope cannot be read', {
+      cause,
+    });
+  }
+  throw new KafkaError('PRINCIPAL_DESERIALIZATION_FAILURE', 'the envelope has no principal');
+}
+
+/** Formats an address as Java does. */
+function addressOf(bytes: Buffer): string {
+  if (bytes.length === IPV4_BYTES) return bytes.join('.');
+  if (bytes.length !== IPV6_BYTES) {
+    throw new KafkaError(
+      'INVALID_REQUEST',
+      `the client address in the envelope has ${bytes.length} bytes instead of 4 or 16`,
+    );
+  }
+  return Array.from({ length: IPV6_BYTES / 2 }, (_, i) => bytes.readUInt16BE(2 * i).toString(16)).join(':');
+}

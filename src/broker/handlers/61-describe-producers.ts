@@ -1,0 +1,57 @@
+/** DescribeProducers (KIP-664): the producers that a partition remembers, and their open transactions. */
+import { ErrorCode, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
+import { describeProducersRequest, describeProducersResponse } from '../../../protocol/schema/61-describe-producers.ts';
+import type { Log, TopicPartition } from '../log/log.ts';
+import { invalidTopicName } from '../metadata/control/topic-names.ts';
+import { AclOperation } from '../metadata/image/acls.ts';
+import { checkTopicAccess } from './access/access.ts';
+import type { BrokerContext } from './context.ts';
+import { handler } from './handler.ts';
+import type { RequestContext } from './request-context.ts';
+
+export const describeProducers = handler({
+  request: describeProducersRequest,
+  response: describeProducersResponse,
+  access: 'byHandler',
+  pieces: [{ entries: ['topics', 'partitionIndexes'], answers: ['topics', 'partitions'] }],
+
+  handle: ({ topics }, context, broker) => ({
+    topics: topics.map(({ name, partitionIndexes }) => ({
+      name,
+      partitions: partitionIndexes.map((partitionIndex) => ({
+        partitionIndex,
+        ...describe({ topic: name, partition: partitionIndex }, context, broker),
+      })),
+    })),
+  }),
+
+  failed: ({ topics }, { errorCode, message: errorMessage }) => ({
+    topics: topics.map(({ name, partitionIndexes }) => ({
+      name,
+      partitions: partitionIndexes.map((partitionIndex) => ({ partitionIndex, errorCode, errorMessage })),
+    })),
+  }),
+});
+
+/** Followers answer as well. */
+function describe(partition: TopicPartition, context: RequestContext, broker: BrokerContext) {
+  try {
+    const reason = invalidTopicName(partition.topic);
+    if (reason !== undefined) throw new KafkaError('INVALID_TOPIC_EXCEPTION', reason);
+    checkTopicAccess(broker, context, AclOperation.READ, partition.topic);
+    const found = broker.replicas.get(partition);
+    found.checkOnline();
+    return { errorCode: ErrorCode.NONE, activeProducers: activeProducers(found.log) };
+  } catch (thrown) {
+    const { errorCode, message: errorMessage } = toKafkaError(thrown);
+    return { errorCode, errorMessage };
+  }
+}
+
+function activeProducers({ producers }: Log) {
+  return Array.from(producers.entries(), ({ batches, currentTransactionFirstOffset, ...producer }) => ({
+    ...producer,
+    lastSequence: batches.at(-1)?.lastSequence ?? -1,
+    currentTxnStartOffset: currentTransactionFirstOffset,
+  }));
+}

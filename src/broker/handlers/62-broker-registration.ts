@@ -1,0 +1,30 @@
+/** BrokerRegistration (KIP-631): a broker has started. */
+import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
+import {
+  brokerRegistrationRequest,
+  brokerRegistrationResponse,
+} from '../../../protocol/schema/62-broker-registration.ts';
+import { handler } from './handler.ts';
+
+export const brokerRegistration = handler({
+  request: brokerRegistrationRequest,
+  response: brokerRegistrationResponse,
+  access: { cluster: 'CLUSTER_ACTION' },
+
+  async handle({ listeners, logDirs, isMigratingZkBroker, ...request }, _context, broker) {
+    if (isMigratingZkBroker) {
+      throw new KafkaError('BROKER_ID_NOT_REGISTERED', 'Controller does not support registering ZK brokers.');
+    }
+    const registration = { ...request, endpoints: listeners, directories: logDirs };
+    try {
+      const { brokerEpoch } = await broker.controller.registerBroker(registration);
+      return { errorCode: ErrorCode.NONE, brokerEpoch };
+    } catch (err) {
+      // Logged here, because the answer has no field for the reason.
+      broker.logger.warn({ err, brokerId: request.brokerId }, 'the registration of a broker failed');
+      throw err;
+    }
+  },
+
+  failed: (_request, { errorCode }) => ({ errorCode, brokerEpoch: -1 }),
+});

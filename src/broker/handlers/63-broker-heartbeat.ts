@@ -1,0 +1,18 @@
+/** BrokerHeartbeat (KIP-631, KIP-858 failed directories, KIP-1066 cordoned ones). */
+import { ErrorCode } from '../../../protocol/errors.ts';
+import { brokerHeartbeatRequest, brokerHeartbeatResponse } from '../../../protocol/schema/63-broker-heartbeat.ts';
+import { handler } from './handler.ts';
+
+export const brokerHeartbeat = handler({
+  request: brokerHeartbeatRequest,
+  response: brokerHeartbeatResponse,
+  access: { cluster: 'CLUSTER_ACTION' },
+
+  async handle({ cordonedLogDirs, ...request }, context, broker) {
+    const heartbeat = { ...request, cordonedDirectories: cordonedLogDirs };
+    const { isCaughtUp, isFenced, shouldShutDown } = await broker.controller.brokerHeartbeat(heartbeat, context);
+    return { errorCode: ErrorCode.NONE, isCaughtUp, isFenced, shouldShutDown };
+  },
+
+  failed: (_request, { errorCode }) => ({ errorCode }),
+});

@@ -1,0 +1,44 @@
+/** DescribeTransactions (KIP-664). */
+import { byTopic } from '../../../protocol/by-topic.ts';
+import { ErrorCode, toKafkaError } from '../../../protocol/errors.ts';
+import {
+  describeTransactionsRequest,
+  describeTransactionsResponse,
+} from '../../../protocol/schema/65-describe-transactions.ts';
+import { AclOperation } from '../metadata/image/acls.ts';
+import { checkTransactionalIdAccess, mayDoToTopic } from './access/access.ts';
+import type { BrokerContext } from './context.ts';
+import { handler } from './handler.ts';
+import type { RequestContext } from './request-context.ts';
+
+export const describeTransactions = handler({
+  request: describeTransactionsRequest,
+  response: describeTransactionsResponse,
+  access: 'byHandler',
+  pieces: [{ entries: ['transactionalIds'], answers: ['transactionStates'] }],
+
+  async handle({ transactionalIds }, context, broker) {
+    return { transactionStates: await Promise.all(transactionalIds.map((id) => describe(id, context, broker))) };
+  },
+
+  failed: ({ transactionalIds }, { errorCode }) => ({
+    transactionStates: transactionalIds.map((transactionalId) => ({ transactionalId, errorCode })),
+  }),
+});
+
+/** Topics that the client may not describe are left out. */
+async function describe(transactionalId: string, context: RequestContext, broker: BrokerContext) {
+  try {
+    checkTransactionalIdAccess(broker, context, AclOperation.DESCRIBE, transactionalId);
+    const { partitions, ...transaction } = await broker.transactions.describe(transactionalId);
+    return {
+      errorCode: ErrorCode.NONE,
+      ...transaction,
+      topics: byTopic(partitions)
+        .filter(([topic]) => mayDoToTopic(broker, context, AclOperation.DESCRIBE, topic))
+        .map(([topic, numbers]) => ({ topic, partitions: numbers })),
+    };
+  } catch (failure) {
+    return { transactionalId, errorCode: toKafkaError(failure).errorCode };
+  }
+}

@@ -1,0 +1,55 @@
+/** ListTransactions, filtered by state, producer, duration (KIP-994) and id (KIP-1152). */
+
+import { KafkaError } from '../../../protocol/errors.ts';
+import { listTransactionsRequest, listTransactionsResponse } from '../../../protocol/schema/66-list-transactions.ts';
+import { PatternError, type PatternMatcher } from '../config/pattern-matcher.ts';
+import type { ListedTransaction } from '../coordinator/transaction/requests.ts';
+import { AclOperation, ResourceType } from '../metadata/image/acls.ts';
+import { isAllowed, isAllowedSomewhere } from './access/access.ts';
+import { handler } from './handler.ts';
+import { matcherFor } from './shared/client-patterns.ts';
+
+export const listTransactions = handler({
+  request: listTransactionsRequest,
+  response: listTransactionsResponse,
+  access: 'byHandler',
+
+  async handle({ stateFilters, producerIdFilters, durationFilter, transactionalIdPattern }, context, broker) {
+    const { transactions, unknownStates } = await broker.transactions.list({
+      states: stateFilters,
+      producerIds: producerIdFilters,
+      longerThanMs: durationFilter,
+    });
+    // Hidden IDs must not reach the pattern: the time it takes would reveal them.
+    const visible = transactions.filter(({ transactionalId }) =>
+      isAllowed(broker, context, AclOperation.DESCRIBE, ResourceType.TRANSACTIONAL_ID, transactionalId),
+    );
+    // A client without rights must not occupy the sandbox. Others learn of an invalid pattern even if the list is empty.
+    const mayMatch = () =>
+      visible.length > 0 || isAllowedSomewhere(broker, context, AclOperation.DESCRIBE, ResourceType.TRANSACTIONAL_ID);
+    const transactionStates =
+      transactionalIdPattern && mayMatch()
+        ? await withMatchingId(visible, transactionalIdPattern, matcherFor(broker, context, 're2'))
+        : visible;
+    return { unknownStateFilters: unknownStates, transactionStates };
+  },
+
+  failed: (_request, { errorCode }) => ({ errorCode }),
+});
+
+async function withMatchingId(transactions: readonly ListedTransaction[], pattern: string, match: PatternMatcher) {
+  try {
+    const ids = new Set(
+      await match(
+        pattern,
+        transactions.map(({ transactionalId }) => transactionalId),
+      ),
+    );
+    return transactions.filter(({ transactionalId }) => ids.has(transactionalId));
+  } catch (cause) {
+    if (!(cause instanceof PatternError)) throw cause;
+    if (cause.code === 'BUSY') throw new KafkaError('COORDINATOR_LOAD_IN_PROGRESS', cause.message, { cause });
+    const message = `Transaction ID pattern \`${pattern}\` is not a valid regular expression: ${cause.message}.`;
+    throw new KafkaError('INVALID_REGULAR_EXPRESSION', message, { cause });
+  }
+}

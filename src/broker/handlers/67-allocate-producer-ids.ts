@@ -1,0 +1,22 @@
+/** AllocateProducerIds (KIP-730): a block of producer ids for a broker. */
+import { ErrorCode } from '../../../protocol/errors.ts';
+import {
+  allocateProducerIdsRequest,
+  allocateProducerIdsResponse,
+} from '../../../protocol/schema/67-allocate-producer-ids.ts';
+import { allocateProducerIds as decide } from '../metadata/control/broker-control.ts';
+import { handler } from './handler.ts';
+
+export const allocateProducerIds = handler({
+  request: allocateProducerIdsRequest,
+  response: allocateProducerIdsResponse,
+  access: { cluster: 'CLUSTER_ACTION' },
+  forwarding: 'byHandler',
+
+  async handle({ brokerId, brokerEpoch }, _context, broker) {
+    const { first, count } = await broker.controller.write((state) => decide(state, brokerId, brokerEpoch));
+    return { errorCode: ErrorCode.NONE, producerIdStart: first, producerIdLen: count };
+  },
+
+  failed: (_request, { errorCode }) => ({ errorCode }),
+});

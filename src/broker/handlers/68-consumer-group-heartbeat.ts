@@ -1,0 +1,42 @@
+/** ConsumerGroupHeartbeat: the membership of a consumer group (KIP-848). */
+
+import { KafkaError } from '../../../protocol/errors.ts';
+import {
+  consumerGroupHeartbeatRequest,
+  consumerGroupHeartbeatResponse,
+} from '../../../protocol/schema/68-consumer-group-heartbeat.ts';
+import { AclOperation } from '../metadata/image/acls.ts';
+import { mayDoToTopic } from './access/access.ts';
+import { checkConsumerProtocol } from './access/group-protocol.ts';
+import { handler } from './handler.ts';
+import { poolClientOf } from './request-context.ts';
+import { matcherFor } from './shared/client-patterns.ts';
+
+const FIRST_VERSION_WITH_OWN_MEMBER_ID = 1;
+
+export const consumerGroupHeartbeat = handler({
+  request: consumerGroupHeartbeatRequest,
+  response: consumerGroupHeartbeatResponse,
+  access: { group: 'READ' },
+
+  async handle(request, context, broker) {
+    checkConsumerProtocol(broker);
+    const mayDescribe = (topic: string): boolean => mayDoToTopic(broker, context, AclOperation.DESCRIBE, topic);
+    if (request.subscribedTopicNames?.every(mayDescribe) === false) {
+      throw new KafkaError('TOPIC_AUTHORIZATION_FAILED', 'Topic authorization failed.');
+    }
+    return broker.groups.consumerHeartbeat(
+      request,
+      {
+        clientId: context.clientId,
+        clientHost: context.clientHost,
+        createsMemberId: context.apiVersion >= FIRST_VERSION_WITH_OWN_MEMBER_ID,
+        mayDescribe,
+        match: matcherFor(broker, context, 're2'),
+      },
+      poolClientOf(context),
+    );
+  },
+
+  failed: (_request, { errorCode, message }) => ({ errorCode, errorMessage: message }),
+});

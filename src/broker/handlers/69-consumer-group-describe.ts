@@ -1,0 +1,34 @@
+/** ConsumerGroupDescribe: consumer groups with their members and assignments (KIP-848). */
+import {
+  consumerGroupDescribeRequest,
+  consumerGroupDescribeResponse,
+} from '../../../protocol/schema/69-consumer-group-describe.ts';
+import { checkConsumerProtocol } from './access/group-protocol.ts';
+import { handler } from './handler.ts';
+import { describeEach } from './shared/described-groups.ts';
+
+export const consumerGroupDescribe = handler({
+  request: consumerGroupDescribeRequest,
+  response: consumerGroupDescribeResponse,
+  access: 'byHandler',
+  pieces: [{ entries: ['groupIds'], answers: ['groups'] }],
+
+  async handle(request, context, broker) {
+    checkConsumerProtocol(broker);
+    return describeEach(
+      request,
+      context,
+      broker,
+      (groupId) => broker.groups.describeConsumerGroup(groupId),
+      ({ members }) =>
+        members
+          .flatMap(({ assignment, targetAssignment }) => [
+            ...assignment.topicPartitions,
+            ...targetAssignment.topicPartitions,
+          ])
+          .map(({ topicName }) => topicName),
+    );
+  },
+
+  failed: ({ groupIds }, { errorCode }) => ({ groups: groupIds.map((groupId) => ({ groupId, errorCode })) }),
+});

@@ -1,0 +1,38 @@
+/** GetTelemetrySubscriptions (KIP-714): the metrics that the client must push, and the interval. */
+import { ErrorCode } from '../../../protocol/errors.ts';
+import {
+  getTelemetrySubscriptionsRequest,
+  getTelemetrySubscriptionsResponse,
+} from '../../../protocol/schema/71-get-telemetry-subscriptions.ts';
+import { handler } from './handler.ts';
+import { clientDescription } from './shared/client-description.ts';
+
+/** zstd, lz4, gzip, snappy, in order of preference. */
+const ACCEPTED_COMPRESSION = [4, 3, 1, 2];
+
+export const getTelemetrySubscriptions = handler({
+  request: getTelemetrySubscriptionsRequest,
+  response: getTelemetrySubscriptionsResponse,
+  access: 'everybody',
+  /**
+   * Clients that see the telemetry APIs request subscriptions on every connection, and librdkafka prints a line for each.
+   * Apache Kafka lists them only if a metrics reporter accepts client metrics.
+   */
+  isAdvertised: ({ clientMetrics }) => clientMetrics.isConfigured,
+
+  async handle({ clientInstanceId: asked }, context, broker) {
+    const subscription = await broker.clientMetrics.subscribe(asked, clientDescription(context, broker));
+    return {
+      errorCode: ErrorCode.NONE,
+      clientInstanceId: subscription.clientInstanceId,
+      subscriptionId: subscription.subscriptionId,
+      acceptedCompressionTypes: ACCEPTED_COMPRESSION,
+      pushIntervalMs: subscription.pushIntervalMs,
+      telemetryMaxBytes: broker.clientMetrics.maxBytes,
+      deltaTemporality: true,
+      requestedMetrics: subscription.metrics,
+    };
+  },
+
+  failed: (_request, { errorCode }) => ({ errorCode }),
+});

@@ -1,0 +1,19 @@
+/** PushTelemetry (KIP-714): a client's metrics. */
+import { ErrorCode } from '../../../protocol/errors.ts';
+import { pushTelemetryRequest, pushTelemetryResponse } from '../../../protocol/schema/72-push-telemetry.ts';
+import { handler } from './handler.ts';
+import { clientDescription } from './shared/client-description.ts';
+
+export const pushTelemetry = handler({
+  request: pushTelemetryRequest,
+  response: pushTelemetryResponse,
+  access: 'everybody',
+  isAdvertised: ({ clientMetrics }) => clientMetrics.isConfigured,
+
+  async handle(request, context, broker) {
+    await broker.clientMetrics.push(request, clientDescription(context, broker));
+    return { errorCode: ErrorCode.NONE };
+  },
+
+  failed: (_request, { errorCode }) => ({ errorCode }),
+});

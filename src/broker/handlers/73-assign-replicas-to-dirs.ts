@@ -1,0 +1,41 @@
+/** AssignReplicasToDirs (KIP-858): a broker reports the directories of its replicas. */
+import { ErrorCode } from '../../../protocol/errors.ts';
+import {
+  assignReplicasToDirsRequest,
+  assignReplicasToDirsResponse,
+} from '../../../protocol/schema/73-assign-replicas-to-dirs.ts';
+import { assignReplicasToDirs as decide } from '../metadata/control/directory-control.ts';
+import { handler } from './handler.ts';
+
+export const assignReplicasToDirs = handler({
+  request: assignReplicasToDirsRequest,
+  response: assignReplicasToDirsResponse,
+  access: { cluster: 'CLUSTER_ACTION' },
+
+  async handle({ brokerId, brokerEpoch, directories }, _context, broker) {
+    const assignments = directories.flatMap(({ id, topics }) =>
+      topics.flatMap(({ topicId, partitions }) =>
+        partitions.map(({ partitionIndex }) => ({ directoryId: id, topicId, partition: partitionIndex })),
+      ),
+    );
+    const request = { brokerId, brokerEpoch, assignments };
+    const answer = await broker.controller.write((state, { config }) => decide(state, config, request));
+    const assigned = answer.values();
+    return {
+      errorCode: ErrorCode.NONE,
+      directories: directories.map(({ id, topics }) => ({
+        id,
+        topics: topics.map(({ topicId, partitions }) => ({
+          topicId,
+          // Answers are in the order of the request.
+          partitions: partitions.map(({ partitionIndex }) => ({
+            partitionIndex,
+            errorCode: assigned.next().value?.error?.errorCode ?? ErrorCode.NONE,
+          })),
+        })),
+      })),
+    };
+  },
+
+  failed: (_request, { errorCode }) => ({ errorCode }),
+});

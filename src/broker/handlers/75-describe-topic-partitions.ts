@@ -1,0 +1,84 @@
+/** DescribeTopicPartitions (KIP-966): topics sorted by name, paged with a cursor. */
+import { ErrorCode } from '../../../protocol/errors.ts';
+import {
+  describeTopicPartitionsRequest,
+  describeTopicPartitionsResponse,
+} from '../../../protocol/schema/75-describe-topic-partitions.ts';
+import type { Encodable } from '../../../protocol/schema/table.ts';
+import { isInternalTopic } from '../config/system-topics.ts';
+import { AclOperation } from '../metadata/image/acls.ts';
+import { isReplicaOffline, type MetadataImage, type PartitionRegistration } from '../metadata/image/image.ts';
+import { mayDoToTopic } from './access/access.ts';
+import { topicOperations } from './access/authorized-operations.ts';
+import { handler } from './handler.ts';
+
+type TopicAnswer = NonNullable<Encodable<typeof describeTopicPartitionsResponse>['topics']>[number];
+
+export const describeTopicPartitions = handler({
+  request: describeTopicPartitionsRequest,
+  response: describeTopicPartitionsResponse,
+  access: 'byHandler',
+
+  async handle({ topics, cursor, responsePartitionLimit }, context, broker) {
+    const image = broker.image();
+    const mayDescribe = (name: string): boolean => mayDoToTopic(broker, context, AclOperation.DESCRIBE, name);
+    const all =
+      topics.length === 0
+        ? [...image.topicsByName.keys()].filter(mayDescribe)
+        : [...new Set(topics.map(({ name }) => name))];
+    const names = all.sort().filter((name) => cursor === null || name >= cursor.topicName);
+    let room = Math.max(1, Math.min(responsePartitionLimit, broker.config.maxRequestPartitionSizeLimit));
+    const answers: TopicAnswer[] = [];
+    const slices = broker.scheduler.slices().begin();
+    for (const name of names) {
+      if (slices.isOver) await slices.pause();
+      const first = name === cursor?.topicName ? cursor.partitionIndex : 0;
+      if (room === 0) return { topics: answers, nextCursor: { topicName: name, partitionIndex: first } };
+      if (!mayDescribe(name)) {
+        answers.push({ name, errorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED });
+        continue;
+      }
+      const topic = image.topicsByName.get(name);
+      if (topic === undefined) {
+        const isNameValid = broker.topics.isValidName(name);
+        answers.push({
+          name,
+          errorCode: isNameValid ? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION : ErrorCode.INVALID_TOPIC_EXCEPTION,
+          topicAuthorizedOperations: topicOperations(broker, context, name),
+        });
+        continue;
+      }
+      const rest = [...topic.partitions.values()].filter(({ partition }) => partition >= first);
+      const page = rest.slice(0, room);
+      room -= page.length;
+      answers.push({
+        name,
+        topicId: topic.id,
+        isInternal: isInternalTopic(name),
+        topicAuthorizedOperations: topicOperations(broker, context, name),
+        partitions: page.map((partition) => describe(partition, image)),
+      });
+      const next = rest[page.length];
+      if (next !== undefined)
+        return { topics: answers, nextCursor: { topicName: name, partitionIndex: next.partition } };
+    }
+    return { topics: answers, nextCursor: null };
+  },
+
+  failed: ({ topics }, { errorCode }) => ({ topics: topics.map(({ name }) => ({ name, errorCode })) }),
+});
+
+function describe(registration: PartitionRegistration, image: MetadataImage) {
+  const { partition, leader, leaderEpoch, replicas, isr, elr, lastKnownElr } = registration;
+  return {
+    errorCode: leader < 0 ? ErrorCode.LEADER_NOT_AVAILABLE : ErrorCode.NONE,
+    partitionIndex: partition,
+    leaderId: leader,
+    leaderEpoch,
+    replicaNodes: replicas,
+    isrNodes: isr,
+    eligibleLeaderReplicas: elr,
+    lastKnownElr,
+    offlineReplicas: replicas.filter((id) => isReplicaOffline(image, registration, id)),
+  };
+}

@@ -1,0 +1,38 @@
+/** ShareGroupHeartbeat: the membership of a share group (KIP-932). */
+
+import { KafkaError } from '../../../protocol/errors.ts';
+import {
+  shareGroupHeartbeatRequest,
+  shareGroupHeartbeatResponse,
+} from '../../../protocol/schema/76-share-group-heartbeat.ts';
+import { AclOperation } from '../metadata/image/acls.ts';
+import { mayDoToTopic } from './access/access.ts';
+import { checkShareMemberId, checkShareProtocol } from './access/group-protocol.ts';
+import { handler } from './handler.ts';
+import { poolClientOf } from './request-context.ts';
+
+export const shareGroupHeartbeat = handler({
+  request: shareGroupHeartbeatRequest,
+  response: shareGroupHeartbeatResponse,
+  access: { group: 'READ' },
+
+  async handle(request, context, broker) {
+    checkShareProtocol(broker);
+    checkShareMemberId(request.memberId);
+    const mayDescribe = (topic: string): boolean => mayDoToTopic(broker, context, AclOperation.DESCRIBE, topic);
+    if (request.subscribedTopicNames?.every(mayDescribe) === false) {
+      throw new KafkaError('TOPIC_AUTHORIZATION_FAILED', 'Topic authorization failed.');
+    }
+    return broker.groups.share.heartbeat(
+      request,
+      { clientId: context.clientId, clientHost: context.clientHost },
+      poolClientOf(context),
+    );
+  },
+
+  // Kafka has no message while share groups are off.
+  failed: (_request, { error, errorCode, message }) => ({
+    errorCode,
+    errorMessage: error === 'UNSUPPORTED_VERSION' ? null : message,
+  }),
+});

@@ -1,0 +1,29 @@
+/** ShareGroupDescribe: share groups with their members and assignments (KIP-932). */
+import {
+  shareGroupDescribeRequest,
+  shareGroupDescribeResponse,
+} from '../../../protocol/schema/77-share-group-describe.ts';
+import { checkShareProtocol } from './access/group-protocol.ts';
+import { handler } from './handler.ts';
+import { describeEach } from './shared/described-groups.ts';
+
+export const shareGroupDescribe = handler({
+  request: shareGroupDescribeRequest,
+  response: shareGroupDescribeResponse,
+  access: 'byHandler',
+  pieces: [{ entries: ['groupIds'], answers: ['groups'] }],
+
+  async handle(request, context, broker) {
+    checkShareProtocol(broker);
+    return describeEach(
+      request,
+      context,
+      broker,
+      (groupId) => broker.groups.share.describe(groupId),
+      ({ members }) =>
+        members.flatMap(({ assignment }) => assignment.topicPartitions).map(({ topicName }) => topicName),
+    );
+  },
+
+  failed: ({ groupIds }, { errorCode }) => ({ groups: groupIds.map((groupId) => ({ groupId, errorCode })) }),
+});

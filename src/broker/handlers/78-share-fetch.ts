@@ -1,0 +1,230 @@
+/**
+ * ShareFetch (KIP-932; version 2 has acquire modes, KIP-1206, and renews locks, KIP-1222). Acknowledgements are stored
+ * first, so that the fetch can use the room that they make.
+ */
+import { KafkaError, toKafkaError } from '../../../protocol/errors.ts';
+import { shareFetchRequest, shareFetchResponse } from '../../../protocol/schema/78-share-fetch.ts';
+import type { Decoded, Encodable } from '../../../protocol/schema/table.ts';
+import type { Acquisition } from '../share/acquisition.ts';
+import { ShareFetch } from '../share/share-fetch.ts';
+import type { SharePartition } from '../share/share-partition.ts';
+import {
+  CLOSING_EPOCH,
+  OPENING_EPOCH,
+  partitionKey,
+  type SessionPartition,
+  type ShareMember,
+  type ShareSession,
+} from '../share/share-sessions.ts';
+import type { BrokerContext } from './context.ts';
+import { handler } from './handler.ts';
+import { poolClientOf, type RequestContext } from './request-context.ts';
+import { nodeEndpointsOf } from './shared/leader-hint.ts';
+import {
+  type Acknowledged,
+  acknowledgeAll,
+  byTopicId,
+  errorFields,
+  ledPartition,
+  memberOf,
+  type RequestedPartition,
+  readableTopic,
+  requestedPartitions,
+} from './shared/share-requests.ts';
+
+const BATCH_OPTIMIZED = 0;
+const RECORD_LIMIT = 1;
+const EMPTY = Buffer.alloc(0);
+
+type Request = Decoded<typeof shareFetchRequest>;
+type Answer = Encodable<typeof shareFetchResponse>;
+type PartitionAnswer = NonNullable<NonNullable<Answer['responses']>[number]['partitions']>[number];
+/** The partitions of a session that have records or an error. */
+type Fetched = Map<SessionPartition, Acquisition | KafkaError>;
+
+export const shareFetch = handler({
+  request: shareFetchRequest,
+  response: shareFetchResponse,
+  access: { group: 'READ' },
+
+  async handle(request, context, broker) {
+    const { shareSessionEpoch: epoch, isRenewAck } = request;
+    const member = memberOf(request, broker);
+    checkLimits(request);
+    const waitMs = Math.min(request.maxWaitMs, broker.config.samsaFetchMaxWaitMs);
+    const deadlineMs = broker.clock.monotonic() + waitMs;
+    const requested = requestedPartitions(request);
+    const hasAcknowledgements = requested.some(({ batches }) => batches.length > 0);
+    if (epoch === OPENING_EPOCH && hasAcknowledgements) {
+      throw new KafkaError('INVALID_REQUEST', 'a request that opens a share session cannot acknowledge records');
+    }
+    let session: ShareSession;
+    try {
+      session = sessionOf(request, member, requested, context, broker);
+    } catch (error) {
+      // Clients try again at once.
+      if (toKafkaError(error).error === 'SHARE_SESSION_LIMIT_REACHED') await pause(waitMs, context, broker);
+      throw error;
+    }
+    const nextEpoch = session.epoch;
+    const acknowledged = hasAcknowledgements
+      ? await acknowledgeAll(requested, { isRenewAck, ...member }, context, broker)
+      : [];
+    if (epoch === CLOSING_EPOCH) broker.shares.sessions.close(session, true);
+    // A later request of the session does not wait for this one.
+    const limits = { deadlineMs: session.epoch === nextEpoch ? deadlineMs : 0, ...request };
+    const fetched = session.isOpen && !isRenewAck ? await fetchAll(session, limits, context, broker) : undefined;
+    return answerOf(session, fetched, acknowledged, context, broker);
+  },
+
+  failed(_request, { errorCode, message }) {
+    return { errorCode, errorMessage: message };
+  },
+});
+
+function checkLimits({ isRenewAck, maxBytes, minBytes, maxRecords, maxWaitMs, shareAcquireMode }: Request): void {
+  if (isRenewAck && [maxBytes, minBytes, maxRecords, maxWaitMs].some((limit) => limit !== 0)) {
+    throw new KafkaError('INVALID_REQUEST', 'with IsRenewAck, MaxBytes, MinBytes, MaxRecords and MaxWaitMs must be 0');
+  }
+  if (shareAcquireMode !== BATCH_OPTIMIZED && shareAcquireMode !== RECORD_LIMIT) {
+    throw new KafkaError('INVALID_REQUEST', `the acquire mode ${shareAcquireMode} is not known`);
+  }
+}
+
+function sessionOf(
+  { shareSessionEpoch: epoch, forgottenTopicsData }: Request,
+  member: ShareMember,
+  requested: readonly RequestedPartition[],
+  context: RequestContext,
+  { shares: { sessions } }: BrokerContext,
+): ShareSession {
+  if (epoch === OPENING_EPOCH) {
+    const opened = sessions.open(member, poolClientOf(context), (callback) => context.onDisconnect(callback));
+    sessions.update(opened, requested, []);
+    return opened;
+  }
+  const session = sessions.resume(member, epoch);
+  const forgotten = forgottenTopicsData.flatMap(({ topicId, partitions }) =>
+    partitions.map((partition) => ({ topicId, partition })),
+  );
+  if (epoch !== CLOSING_EPOCH) sessions.update(session, requested, forgotten);
+  return session;
+}
+
+/** Ends early if the connection closes or the broker stops. */
+function pause(timeoutMs: number, context: RequestContext, { parked }: BrokerContext): Promise<void> {
+  return new Promise((resolve) => {
+    const forget = context.onDisconnect(() => {
+      giveUp();
+      resolve();
+    });
+    const complete = (): void => {
+      forget();
+      resolve();
+    };
+    const keys = ['share sessions are exhausted '];
+    const giveUp = parked.park({ operation: 'ShareFetch', keys, timeoutMs, isSatisfied: () => false, complete });
+  });
+}
+
+async function fetchAll(
+  session: ShareSession,
+  request: Request & { readonly deadlineMs: number },
+  context: RequestContext,
+  broker: BrokerContext,
+): Promise<Fetched> {
+  const { maxRecords, maxBytes, minBytes, batchSize, shareSessionEpoch } = request;
+  const fetched: Fetched = new Map();
+  const wanted = new Map<SharePartition, SessionPartition>();
+  let { deadlineMs } = request;
+  for (const each of session.partitions.values()) {
+    try {
+      const topic = readableTopic(each, context, broker);
+      if (maxRecords <= 0 || maxBytes <= 0) continue;
+      wanted.set(broker.shares.open(session.groupId, ledPartition(topic, each, broker)), each);
+    } catch (thrown) {
+      const error = toKafkaError(thrown);
+      fetched.set(each, error);
+      // The client must find the new leader at once. Other errors last, and it would repeat its fetch without a pause.
+      if (error.error === 'NOT_LEADER_OR_FOLLOWER') deadlineMs = 0;
+    }
+  }
+  if (wanted.size === 0) return fetched;
+  // Each request begins with another partition, so that none starves.
+  const shares = [...wanted.keys()];
+  const first = shareSessionEpoch % shares.length;
+  const options = {
+    client: session.client,
+    memberId: session.memberId,
+    maxRecords,
+    batchSize,
+    isStrict: request.shareAcquireMode === RECORD_LIMIT,
+    deadlineMs,
+    minBytes,
+    maxBytes: Math.min(maxBytes, broker.config.fetchMaxBytes, context.quota?.maxFetchBytes ?? maxBytes),
+    mayAcquire: () => session.isOpen,
+  };
+  const running = new ShareFetch(
+    [...shares.slice(first), ...shares.slice(0, first)],
+    options,
+    context,
+    broker.shares.ports,
+  );
+  const endWait = (): void => running.endWait();
+  session.endWait = endWait;
+  const result = await running.start();
+  // It would keep the records in memory.
+  if (session.endWait === endWait) session.endWait = undefined;
+  for (const [share, each] of wanted) {
+    const { traffic } = share.partition;
+    const found = result.get(share);
+    traffic.shareFetches++;
+    if (found === undefined) continue;
+    fetched.set(each, found);
+    if (found instanceof KafkaError) traffic.failedShareFetches++;
+    else {
+      const bytes = found.records.reduce((sum, { length }) => sum + length, 0);
+      // Records that are acquired are sent also above the quota. Held back, they would stay locked.
+      context.quota?.fetched(bytes);
+      traffic.bytesOut += bytes;
+      broker.replicas.totalTraffic.bytesOut += bytes;
+    }
+  }
+  return fetched;
+}
+
+/** @param fetched undefined if the request fetched nothing */
+function answerOf(
+  session: ShareSession,
+  fetched: Fetched | undefined,
+  acknowledged: readonly Acknowledged[],
+  context: RequestContext,
+  broker: BrokerContext,
+): Answer {
+  const answers = new Map<string, readonly [topicId: string, answer: PartitionAnswer]>();
+  if (fetched !== undefined) {
+    // A later request may have removed a partition from the session after its records were acquired.
+    for (const each of new Set([...session.partitions.values(), ...fetched.keys()])) {
+      const found = fetched.get(each);
+      if (found === undefined && !each.mustTell) continue;
+      each.mustTell = found instanceof KafkaError;
+      const fields =
+        found === undefined || found instanceof KafkaError
+          ? { records: EMPTY, ...errorFields(found, each, broker) }
+          : { records: found.records, acquiredRecords: found.acquired };
+      answers.set(partitionKey(each), [each.topicId, { partitionIndex: each.partition, ...fields }]);
+    }
+  }
+  for (const each of acknowledged) {
+    const { topicId, partition, error } = each;
+    const answer = answers.get(partitionKey(each))?.[1] ?? { partitionIndex: partition, records: EMPTY };
+    const fields = { acknowledgeErrorCode: error?.errorCode ?? 0, acknowledgeErrorMessage: error?.message ?? null };
+    answers.set(partitionKey(each), [topicId, Object.assign(answer, fields)]);
+  }
+  const moved = [...answers.values()].flatMap(([, answer]) => (answer.currentLeader === undefined ? [] : [answer]));
+  return {
+    acquisitionLockTimeoutMs: broker.shares.settingsOf(session.groupId).lockDurationMs,
+    responses: byTopicId(answers.values()),
+    nodeEndpoints: moved.length > 0 ? nodeEndpointsOf(moved, context, broker) : [],
+  };
+}

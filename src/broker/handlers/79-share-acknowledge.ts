@@ -1,0 +1,41 @@
+/** ShareAcknowledge (KIP-932; version 2 renews locks, KIP-1222). */
+import { KafkaError } from '../../../protocol/errors.ts';
+import { shareAcknowledgeRequest, shareAcknowledgeResponse } from '../../../protocol/schema/79-share-acknowledge.ts';
+import { CLOSING_EPOCH, OPENING_EPOCH } from '../share/share-sessions.ts';
+import { handler } from './handler.ts';
+import { nodeEndpointsOf } from './shared/leader-hint.ts';
+import { acknowledgeAll, byTopicId, errorFields, memberOf, requestedPartitions } from './shared/share-requests.ts';
+
+export const shareAcknowledge = handler({
+  request: shareAcknowledgeRequest,
+  response: shareAcknowledgeResponse,
+  access: { group: 'READ' },
+
+  async handle(request, context, broker) {
+    const { shareSessionEpoch: epoch, isRenewAck } = request;
+    const { shares } = broker;
+    const member = memberOf(request, broker);
+    if (epoch === OPENING_EPOCH) {
+      throw new KafkaError('INVALID_SHARE_SESSION_EPOCH', 'only ShareFetch opens a share session');
+    }
+    const session = shares.sessions.resume(member, epoch);
+    const results = await acknowledgeAll(requestedPartitions(request), { isRenewAck, ...member }, context, broker);
+    if (epoch === CLOSING_EPOCH) shares.sessions.close(session, true);
+    const responses = byTopicId(
+      results.map((each) => [
+        each.topicId,
+        { partitionIndex: each.partition, ...errorFields(each.error, each, broker) },
+      ]),
+    );
+    const moved = responses.flatMap(({ partitions }) => partitions.filter(({ currentLeader }) => currentLeader));
+    return {
+      acquisitionLockTimeoutMs: shares.settingsOf(member.groupId).lockDurationMs,
+      responses,
+      nodeEndpoints: moved.length > 0 ? nodeEndpointsOf(moved, context, broker) : [],
+    };
+  },
+
+  failed(_request, { errorCode, message }) {
+    return { errorCode, errorMessage: message };
+  },
+});

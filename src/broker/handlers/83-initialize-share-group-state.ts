@@ -1,0 +1,17 @@
+/** InitializeShareGroupState (KIP-932): a group coordinator sets where a share group begins to read partitions. */
+import {
+  initializeShareGroupStateRequest,
+  initializeShareGroupStateResponse,
+} from '../../../protocol/schema/83-initialize-share-group-state.ts';
+import { handler } from './handler.ts';
+import { answerShareStates, SHARE_STATE_API } from './shared/share-state-responses.ts';
+
+export const initializeShareGroupState = handler({
+  request: initializeShareGroupStateRequest,
+  response: initializeShareGroupStateResponse,
+  ...SHARE_STATE_API,
+  handle: (request, _context, { shareStates }) =>
+    answerShareStates(request, (key, { stateEpoch, startOffset }) =>
+      shareStates.initialize(key, stateEpoch, startOffset),
+    ),
+});

@@ -1,0 +1,15 @@
+/** ReadShareGroupState (KIP-932): the leader of partitions loads a share group's state, and fences earlier leaders. */
+import {
+  readShareGroupStateRequest,
+  readShareGroupStateResponse,
+} from '../../../protocol/schema/84-read-share-group-state.ts';
+import { handler } from './handler.ts';
+import { answerShareStates, SHARE_STATE_API } from './shared/share-state-responses.ts';
+
+export const readShareGroupState = handler({
+  request: readShareGroupStateRequest,
+  response: readShareGroupStateResponse,
+  ...SHARE_STATE_API,
+  handle: (request, _context, { shareStates }) =>
+    answerShareStates(request, (key, { leaderEpoch }) => shareStates.read(key, leaderEpoch)),
+});

@@ -1,0 +1,14 @@
+/** DeleteShareGroupState (KIP-932): a group coordinator removes a share group's state of partitions. */
+import {
+  deleteShareGroupStateRequest,
+  deleteShareGroupStateResponse,
+} from '../../../protocol/schema/86-delete-share-group-state.ts';
+import { handler } from './handler.ts';
+import { answerShareStates, SHARE_STATE_API } from './shared/share-state-responses.ts';
+
+export const deleteShareGroupState = handler({
+  request: deleteShareGroupStateRequest,
+  response: deleteShareGroupStateResponse,
+  ...SHARE_STATE_API,
+  handle: (request, _context, { shareStates }) => answerShareStates(request, (key) => shareStates.delete(key)),
+});

@@ -1,0 +1,14 @@
+/** ReadShareGroupStateSummary (KIP-932, KIP-1226): a group coordinator asks how far a share group has come. */
+import {
+  readShareGroupStateSummaryRequest,
+  readShareGroupStateSummaryResponse,
+} from '../../../protocol/schema/87-read-share-group-state-summary.ts';
+import { handler } from './handler.ts';
+import { answerShareStates, SHARE_STATE_API } from './shared/share-state-responses.ts';
+
+export const readShareGroupStateSummary = handler({
+  request: readShareGroupStateSummaryRequest,
+  response: readShareGroupStateSummaryResponse,
+  ...SHARE_STATE_API,
+  handle: (request, _context, { shareStates }) => answerShareStates(request, (key) => shareStates.readSummary(key)),
+});

@@ -1,0 +1,79 @@
+/** StreamsGroupHeartbeat: the membership of a streams group (KIP-1071). Creates missing internal topics as the client's principal. */
+import { KafkaError } from '../../../protocol/errors.ts';
+import {
+  streamsGroupHeartbeatRequest,
+  streamsGroupHeartbeatResponse,
+} from '../../../protocol/schema/88-streams-group-heartbeat.ts';
+import type { StreamsOutcome } from '../coordinator/group/streams/request.ts';
+import { isStatus, shortened } from '../coordinator/group/streams/status.ts';
+import { checkedTopics } from '../coordinator/group/streams/topology.ts';
+import { AclOperation } from '../metadata/image/acls.ts';
+import { mayDoToCluster, mayDoToTopic } from './access/access.ts';
+import { checkStreamsProtocol } from './access/group-protocol.ts';
+import type { BrokerContext } from './context.ts';
+import { handler } from './handler.ts';
+import { poolClientOf, type RequestContext } from './request-context.ts';
+
+const FIRST_VERSION_WITH_MISSING_TAGS = 1;
+/** How many failed topics a status names. */
+const MAX_NAMED = 3;
+
+export const streamsGroupHeartbeat = handler({
+  request: streamsGroupHeartbeatRequest,
+  response: streamsGroupHeartbeatResponse,
+  access: { group: 'READ' },
+
+  async handle(request, context, broker) {
+    checkStreamsProtocol(broker);
+    const topics = request.topology === null ? [] : checkedTopics(request.topology);
+    if (!topics.every((topic) => mayDoToTopic(broker, context, AclOperation.DESCRIBE, topic))) {
+      throw new KafkaError('TOPIC_AUTHORIZATION_FAILED', 'Topic authorization failed.');
+    }
+    const outcome = await broker.groups.streamsHeartbeat(
+      request,
+      {
+        clientId: context.clientId,
+        clientHost: context.clientHost,
+        knowsMissingTags: context.apiVersion >= FIRST_VERSION_WITH_MISSING_TAGS,
+      },
+      poolClientOf(context),
+    );
+    const { answer, missingTopics, longestIntervalMs } = outcome;
+    const obstacle = missingTopics.length === 0 ? null : createMissing(outcome, context, broker);
+    if (obstacle === null) return answer;
+    const status = answer.status.map((each) =>
+      isStatus(each, 'MISSING_INTERNAL_TOPICS')
+        ? { ...each, statusDetail: shortened(`${each.statusDetail}; ${obstacle}.`) }
+        : each,
+    );
+    // The group will not settle soon.
+    return { ...answer, status, heartbeatIntervalMs: longestIntervalMs };
+  },
+
+  failed: (_request, { errorCode, message }) => ({ errorCode, errorMessage: shortened(message) }),
+});
+
+/** Starts to create the topics. Returns what is known to prevent it, or null. */
+function createMissing(
+  { missingTopics, longestIntervalMs }: StreamsOutcome,
+  context: RequestContext,
+  broker: BrokerContext,
+): string | null {
+  if (!mayDoToCluster(broker, context, AclOperation.CREATE)) {
+    const names = missingTopics.map(({ name }) => name);
+    const forbidden = names.filter((name) => !mayDoToTopic(broker, context, AclOperation.CREATE, name));
+    if (forbidden.length > 0) return `Unauthorized to CREATE on topics ${forbidden.join(', ')}`;
+  }
+  const topics = missingTopics.map(({ name, partitions, replicationFactor, topicConfigs }) => ({
+    name,
+    numPartitions: partitions,
+    replicationFactor: replicationFactor === 0 ? -1 : replicationFactor,
+    assignments: [],
+    configs: topicConfigs.map(({ key, value }) => ({ name: key, value })),
+  }));
+  const failures = broker.clientTopics.create(topics, context, 2 * longestIntervalMs);
+  if (failures.length === 0) return null;
+  const named = failures.slice(0, MAX_NAMED).map(({ name, message }) => `${name} (${message})`);
+  const more = failures.length > MAX_NAMED ? ` and ${failures.length - MAX_NAMED} more` : '';
+  return `Creation failed: ${named.join(', ')}${more}`;
+}

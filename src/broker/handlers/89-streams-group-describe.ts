@@ -1,0 +1,34 @@
+/** StreamsGroupDescribe: streams groups with their topology, members and tasks (KIP-1071). */
+import {
+  streamsGroupDescribeRequest,
+  streamsGroupDescribeResponse,
+} from '../../../protocol/schema/89-streams-group-describe.ts';
+import { topicsOf } from '../coordinator/group/streams/topology.ts';
+import { checkStreamsProtocol } from './access/group-protocol.ts';
+import { handler } from './handler.ts';
+import { describeEach } from './shared/described-groups.ts';
+
+/** Kafka stores descriptions of topologies only with a plug-in (KIP-1331). */
+const DescriptionStatus = { NOT_REQUESTED: 0, NOT_STORED: 1 } as const;
+
+export const streamsGroupDescribe = handler({
+  request: streamsGroupDescribeRequest,
+  response: streamsGroupDescribeResponse,
+  access: 'byHandler',
+  pieces: [{ entries: ['groupIds'], answers: ['groups'] }],
+
+  async handle(request, context, broker) {
+    checkStreamsProtocol(broker);
+    const topologyDescriptionStatus =
+      DescriptionStatus[request.includeTopologyDescription ? 'NOT_STORED' : 'NOT_REQUESTED'];
+    return describeEach(
+      request,
+      context,
+      broker,
+      async (groupId) => ({ ...(await broker.groups.describeStreamsGroup(groupId)), topologyDescriptionStatus }),
+      ({ topology }) => topology?.subtopologies.flatMap(topicsOf) ?? [],
+    );
+  },
+
+  failed: ({ groupIds }, { errorCode }) => ({ groups: groupIds.map((groupId) => ({ groupId, errorCode })) }),
+});

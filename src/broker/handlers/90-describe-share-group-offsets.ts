@@ -1,0 +1,105 @@
+/** DescribeShareGroupOffsets: where share groups are in partitions (KIP-932), and their lag (KIP-1226). */
+import { KafkaError, toKafkaError } from '../../../protocol/errors.ts';
+import {
+  describeShareGroupOffsetsRequest,
+  describeShareGroupOffsetsResponse,
+} from '../../../protocol/schema/90-describe-share-group-offsets.ts';
+import { AclOperation } from '../metadata/image/acls.ts';
+import { deliveriesIn } from '../share/deliveries.ts';
+import { groupForbidden, mayDoToGroup, mayDoToTopic, topicForbidden } from './access/access.ts';
+import { checkShareProtocol } from './access/group-protocol.ts';
+import type { BrokerContext, SharePosition } from './context.ts';
+import { handler } from './handler.ts';
+import type { RequestContext } from './request-context.ts';
+
+interface Topic {
+  readonly topicName: string;
+  readonly partitions: readonly number[];
+}
+
+export const describeShareGroupOffsets = handler({
+  request: describeShareGroupOffsetsRequest,
+  response: describeShareGroupOffsetsResponse,
+  access: 'byHandler',
+  pieces: [{ entries: ['groups', 'topics', 'partitions'], answers: ['groups', 'topics', 'partitions'] }],
+
+  async handle(request, context, broker) {
+    checkShareProtocol(broker);
+    const groups = request.groups.map(async ({ groupId, topics }) => {
+      try {
+        if (!mayDoToGroup(broker, context, AclOperation.DESCRIBE, groupId)) throw groupForbidden(groupId);
+        if (request.asksLeader) return { groupId, topics: await describeLed(groupId, topics ?? [], context, broker) };
+        return { groupId, topics: await describe(groupId, topics, context, broker) };
+      } catch (failure) {
+        const { errorCode, message } = toKafkaError(failure);
+        return { groupId, errorCode, errorMessage: message };
+      }
+    });
+    return { groups: await Promise.all(groups) };
+  },
+
+  failed: ({ groups }, { errorCode, message }) => ({
+    groups: groups.map(({ groupId }) => ({ groupId, errorCode, errorMessage: message })),
+  }),
+});
+
+/** @param asked null means all partitions that have state, without the topics that the client may not describe */
+async function describe(
+  groupId: string,
+  asked: readonly Topic[] | null,
+  context: RequestContext,
+  broker: BrokerContext,
+) {
+  const mayDescribe = ({ topicName }: Topic) => mayDoToTopic(broker, context, AclOperation.DESCRIBE, topicName);
+  const allowed = (asked ?? (await topicsWithState(groupId, broker))).filter(mayDescribe);
+  const forbidden = asked?.filter((topic) => !mayDescribe(topic)) ?? [];
+  const all = allowed.flatMap(({ topicName: topic, partitions }) =>
+    partitions.map((partition) => ({ topic, partition })),
+  );
+  const positions = (await broker.sharePositions(groupId, all)).values();
+  return [
+    ...allowed.map(({ topicName, partitions }) => ({
+      topicName,
+      topicId: broker.image().topicsByName.get(topicName)?.id,
+      partitions: partitions.map((partition) => answer(partition, positions.next().value!)),
+    })),
+    ...forbidden.map(({ topicName, partitions }) => ({
+      topicName,
+      partitions: partitions.map((partition) => answer(partition, topicForbidden(topicName))),
+    })),
+  ];
+}
+
+/** For Samsa's own field `asksLeader`. */
+async function describeLed(groupId: string, asked: readonly Topic[], context: RequestContext, broker: BrokerContext) {
+  const describeOne = async (topic: string, partitionIndex: number) => {
+    try {
+      if (!mayDoToTopic(broker, context, AclOperation.DESCRIBE, topic)) throw topicForbidden(topic);
+      const partition = broker.replicas.get({ topic, partition: partitionIndex });
+      partition.checkLeader(-1);
+      return { partitionIndex, startOffset: -1, deliveries: await deliveriesIn(broker.shares, groupId, partition) };
+    } catch (failure) {
+      return answer(partitionIndex, toKafkaError(failure));
+    }
+  };
+  // Each partition once, since an answer costs a pass over its window.
+  const byName = new Map(asked.map(({ topicName, partitions }) => [topicName, [...new Set(partitions)]]));
+  return Promise.all(
+    [...byName].map(async ([topicName, partitions]) => ({
+      topicName,
+      partitions: await Promise.all(partitions.map((partition) => describeOne(topicName, partition))),
+    })),
+  );
+}
+
+async function topicsWithState(groupId: string, { groups, image }: BrokerContext): Promise<Topic[]> {
+  return [...(await groups.share.initializedPartitions(groupId))].flatMap(([topicId, partitions]) => {
+    const topicName = image().topicsById.get(topicId)?.name;
+    return topicName === undefined ? [] : [{ topicName, partitions }];
+  });
+}
+
+function answer(partitionIndex: number, position: SharePosition | KafkaError) {
+  if (!(position instanceof KafkaError)) return { partitionIndex, ...position };
+  return { partitionIndex, startOffset: -1, errorCode: position.errorCode, errorMessage: position.message };
+}

@@ -1,0 +1,50 @@
+/** AlterShareGroupOffsets (KIP-932): sets where a share group without members continues. Creates the group if it is new. */
+
+import { KafkaError } from '../../../protocol/errors.ts';
+import {
+  alterShareGroupOffsetsRequest,
+  alterShareGroupOffsetsResponse,
+} from '../../../protocol/schema/91-alter-share-group-offsets.ts';
+import { AclOperation } from '../metadata/image/acls.ts';
+import { mayDoToTopic, topicForbidden } from './access/access.ts';
+import { checkShareProtocol } from './access/group-protocol.ts';
+import { handler } from './handler.ts';
+import { poolClientOf } from './request-context.ts';
+
+export const alterShareGroupOffsets = handler({
+  request: alterShareGroupOffsetsRequest,
+  response: alterShareGroupOffsetsResponse,
+  access: { group: 'READ' },
+  pieces: [{ entries: ['topics', 'partitions'], answers: ['responses', 'partitions'] }],
+  isAdministrative: true,
+
+  async handle({ groupId, topics }, context, broker) {
+    checkShareProtocol(broker);
+    const startOffsets = new Map<string, Map<number, number>>();
+    const checked = topics.map(({ topicName, partitions }) => {
+      const isAllowed = mayDoToTopic(broker, context, AclOperation.READ, topicName);
+      const topic = isAllowed ? broker.image().topicsByName.get(topicName) : undefined;
+      const refusals = partitions.map(({ partitionIndex, startOffset }) => {
+        if (!isAllowed) return topicForbidden(topicName);
+        if (!topic?.partitions.has(partitionIndex)) {
+          return new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `There is no partition ${topicName}-${partitionIndex}.`);
+        }
+        startOffsets.set(topic.id, (startOffsets.get(topic.id) ?? new Map()).set(partitionIndex, startOffset));
+        return undefined;
+      });
+      return { topicName, topicId: topic?.id, partitions, refusals };
+    });
+    const failures = await broker.groups.share.alterOffsets(groupId, startOffsets, poolClientOf(context));
+    const responses = checked.map(({ topicName, topicId, partitions, refusals }) => ({
+      topicName,
+      topicId,
+      partitions: partitions.map(({ partitionIndex }, at) => {
+        const error = refusals[at] ?? failures.get(topicId ?? '')?.get(partitionIndex);
+        return { partitionIndex, errorCode: error?.errorCode, errorMessage: error?.message };
+      }),
+    }));
+    return { responses };
+  },
+
+  failed: (_request, { errorCode, message }) => ({ errorCode, errorMessage: message }),
+});

@@ -1,0 +1,46 @@
+/** DeleteShareGroupOffsets (KIP-932): a share group without members forgets topics. */
+import { ErrorCode } from '../../../protocol/errors.ts';
+import {
+  deleteShareGroupOffsetsRequest,
+  deleteShareGroupOffsetsResponse,
+} from '../../../protocol/schema/92-delete-share-group-offsets.ts';
+import { AclOperation } from '../metadata/image/acls.ts';
+import { mayDoToTopic, topicForbidden } from './access/access.ts';
+import { checkShareProtocol } from './access/group-protocol.ts';
+import { handler } from './handler.ts';
+
+export const deleteShareGroupOffsets = handler({
+  request: deleteShareGroupOffsetsRequest,
+  response: deleteShareGroupOffsetsResponse,
+  access: { group: 'DELETE' },
+  pieces: [{ entries: ['topics'], answers: ['responses'] }],
+  isAdministrative: true,
+
+  async handle({ groupId, topics }, context, broker) {
+    checkShareProtocol(broker);
+    const asked = topics.map(({ topicName }) => ({
+      topicName,
+      topicId: broker.image().topicsByName.get(topicName)?.id,
+      isAllowed: mayDoToTopic(broker, context, AclOperation.READ, topicName),
+    }));
+    const topicIds = asked.flatMap(({ topicId, isAllowed }) => (isAllowed && topicId !== undefined ? [topicId] : []));
+    const errors = await broker.groups.share.deleteOffsets(groupId, topicIds);
+    const responses = asked.map(({ topicName, topicId, isAllowed }) => {
+      if (!isAllowed) {
+        const { errorCode, message } = topicForbidden(topicName);
+        return { topicName, errorCode, errorMessage: message };
+      }
+      const error = errors.get(topicId ?? '');
+      if (error !== undefined) return { topicName, topicId, errorCode: error?.errorCode, errorMessage: error?.message };
+      // `kafka-share-groups` prints these texts of Kafka.
+      const errorMessage =
+        topicId === undefined
+          ? 'This server does not host this topic-partition.'
+          : 'There is no offset information to delete.';
+      return { topicName, errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, errorMessage };
+    });
+    return { responses };
+  },
+
+  failed: (_request, { errorCode, message }) => ({ errorCode, errorMessage: message }),
+});

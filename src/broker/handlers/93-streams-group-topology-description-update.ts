@@ -1,0 +1,27 @@
+/**
+ * StreamsGroupTopologyDescriptionUpdate (KIP-1331). Kafka stores descriptions only with a plug-in, which is a Java class. Samsa
+ * behaves as Kafka without one: heartbeats never ask for a description, and this request is refused.
+ */
+import { KafkaError } from '../../../protocol/errors.ts';
+import {
+  streamsGroupTopologyDescriptionUpdateRequest,
+  streamsGroupTopologyDescriptionUpdateResponse,
+} from '../../../protocol/schema/93-streams-group-topology-description-update.ts';
+import { checkStreamsProtocol } from './access/group-protocol.ts';
+import { handler } from './handler.ts';
+
+export const streamsGroupTopologyDescriptionUpdate = handler({
+  request: streamsGroupTopologyDescriptionUpdateRequest,
+  response: streamsGroupTopologyDescriptionUpdateResponse,
+  access: { group: 'READ' },
+
+  handle(_request, _context, broker) {
+    checkStreamsProtocol(broker);
+    throw new KafkaError(
+      'UNSUPPORTED_VERSION',
+      'The broker has no streams group topology description plugin configured.',
+    );
+  },
+
+  failed: (_request, { errorCode, message }) => ({ errorCode, errorMessage: message }),
+});

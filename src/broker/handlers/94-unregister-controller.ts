@@ -1,0 +1,23 @@
+/** UnregisterController (KIP-1312): removes a controller that has stopped from the cluster's metadata. */
+import { ErrorCode } from '../../../protocol/errors.ts';
+import {
+  unregisterControllerRequest,
+  unregisterControllerResponse,
+} from '../../../protocol/schema/94-unregister-controller.ts';
+import { unregisterController as decide } from '../metadata/control/broker-control.ts';
+import { handler } from './handler.ts';
+
+export const unregisterController = handler({
+  request: unregisterControllerRequest,
+  response: unregisterControllerResponse,
+  access: { cluster: 'ALTER' },
+  isAdministrative: true,
+  forwarding: 'always',
+
+  async handle({ controllerId }, _context, broker) {
+    await broker.controller.write((state, { config }) => decide(state, config, controllerId));
+    return { errorCode: ErrorCode.NONE };
+  },
+
+  failed: (_request, { errorCode, message }) => ({ errorCode, errorMessage: message }),
+});

@@ -1,0 +1,173 @@
+/** Access checks for handlers. Without an authorizer everything is allowed, at the cost of one comparison. */
+import { KafkaError } from '../../../../protocol/errors.ts';
+import { AclOperation, CLUSTER_NAME, ResourceType } from '../../metadata/image/acls.ts';
+import { ConfigResource } from '../../metadata/image/image.ts';
+import type { Authorizer } from '../../security/authorizer.ts';
+import { ANONYMOUS, principalName } from '../../security/principal.ts';
+import type { ControllerContext } from '../context.ts';
+import type { RequestContext } from '../request-context.ts';
+
+/** The permission that a client needs for a whole request (`KafkaApis`, `ControllerApis`). */
+export type Access =
+  /** For this operation on the cluster. */
+  | { readonly cluster: keyof typeof AclOperation }
+  /** For this operation on the group in the request's `groupId`. */
+  | { readonly group: keyof typeof AclOperation }
+  /** The handler checks the resources in the request. */
+  | 'byHandler'
+  /** None. */
+  | 'everybody';
+
+/** Whether only nodes of the cluster may send the request. Quotas do not apply to them. */
+export function isOnlyForNodes(access: Access): boolean {
+  return typeof access === 'object' && 'cluster' in access && access.cluster === 'CLUSTER_ACTION';
+}
+
+/** The decisions of a request that the audit log gets. */
+const MOST_DECISIONS = 20;
+
+/** An object with an authorizer, usually the broker. */
+interface Guarded {
+  readonly authorizer: Authorizer | null;
+}
+
+export function isAllowed(
+  { authorizer }: Guarded,
+  context: RequestContext,
+  operation: number,
+  resourceType: number,
+  name: string,
+): boolean {
+  if (authorizer === null) return true;
+  const decision = authorizer.decide(
+    { principal: context.principal, host: context.clientHost.slice(1) },
+    operation,
+    resourceType,
+    name,
+  );
+  if (!decision.isAllowed) context.decisions ??= [];
+  const { decisions } = context;
+  // Refusals have room of their own.
+  if (decisions !== null && decisions.length < MOST_DECISIONS * (decision.isAllowed ? 1 : 2)) decisions.push(decision);
+  return decision.isAllowed;
+}
+
+export function mayDoToTopic(broker: Guarded, context: RequestContext, operation: number, topic: string): boolean {
+  return isAllowed(broker, context, operation, ResourceType.TOPIC, topic);
+}
+
+export function mayDoToGroup(broker: Guarded, context: RequestContext, operation: number, group: string): boolean {
+  return isAllowed(broker, context, operation, ResourceType.GROUP, group);
+}
+
+/** Why the whole request is refused; undefined if it is allowed. */
+export function refusal(
+  access: Access,
+  request: object,
+  context: RequestContext,
+  broker: Guarded & Pick<ControllerContext, 'warnings' | 'logger'>,
+): KafkaError | undefined {
+  if (typeof access === 'string') return undefined;
+  if ('cluster' in access) {
+    const isAllowed =
+      access.cluster === 'CLUSTER_ACTION'
+        ? mayActAsNode(broker, context)
+        : mayDoToCluster(broker, context, AclOperation[access.cluster]);
+    return isAllowed ? undefined : clusterForbidden();
+  }
+  const group = 'groupId' in request ? String(request.groupId) : '';
+  return mayDoToGroup(broker, context, AclOperation[access.group], group) ? undefined : groupForbidden(group);
+}
+
+/**
+ * Whether the request may come from another node of the cluster. A refusal is logged, because a node that is not allowed
+ * to work with the others usually lacks a setting here. Quotas do not apply to nodes.
+ */
+export function mayActAsNode(
+  broker: Guarded & Pick<ControllerContext, 'warnings' | 'logger'>,
+  context: RequestContext,
+) {
+  if (mayDoToCluster(broker, context, AclOperation.CLUSTER_ACTION)) {
+    context.quota?.exempt();
+    return true;
+  }
+  const { clientHost, listenerName } = context;
+  const principal = principalName(context.principal);
+  // As a super user, ANONYMOUS would give everybody who reaches the port all rights.
+  const advice =
+    principal === principalName(ANONYMOUS)
+      ? `require SASL or client certificates on the listener ${listenerName}, so that nodes have a user to authorize`
+      : 'add it to super.users of every node';
+  broker.warnings.warn(`node ${principal}`, (leftOut) =>
+    broker.logger.warn(
+      { principal, clientHost, listener: listenerName, leftOut },
+      `${principal} may not do what nodes of the cluster do, and was refused. If it is one, ${advice}.`,
+    ),
+  );
+  return false;
+}
+
+export function mayDoToCluster(broker: Guarded, context: RequestContext, operation: number): boolean {
+  return isAllowed(broker, context, operation, ResourceType.CLUSTER, CLUSTER_NAME);
+}
+
+/** @throws TRANSACTIONAL_ID_AUTHORIZATION_FAILED */
+export function checkTransactionalIdAccess(
+  broker: Guarded,
+  context: RequestContext,
+  operation: number,
+  transactionalId: string,
+): void {
+  if (isAllowed(broker, context, operation, ResourceType.TRANSACTIONAL_ID, transactionalId)) return;
+  const message = `not authorized to access transactional id ${transactionalId}`;
+  throw new KafkaError('TRANSACTIONAL_ID_AUTHORIZATION_FAILED', message);
+}
+
+export function topicForbidden(topic: string): KafkaError {
+  return new KafkaError('TOPIC_AUTHORIZATION_FAILED', `not authorized to access topic ${topic}`);
+}
+
+export function groupForbidden(group: string): KafkaError {
+  return new KafkaError('GROUP_AUTHORIZATION_FAILED', `not authorized to access group ${group}`);
+}
+
+export function clusterForbidden(): KafkaError {
+  return new KafkaError('CLUSTER_AUTHORIZATION_FAILED', 'Cluster authorization failed.');
+}
+
+/** Throws TOPIC_AUTHORIZATION_FAILED. */
+export function checkTopicAccess(broker: Guarded, context: RequestContext, operation: number, topic: string): void {
+  if (!mayDoToTopic(broker, context, operation, topic)) throw topicForbidden(topic);
+}
+
+/** Whether a client may get a producer id for idempotent writes. It needs the permission to write to any topic. */
+export function mayProduceIdempotently({ authorizer }: Guarded, context: RequestContext): boolean {
+  if (authorizer === null) return true;
+  if (mayDoToCluster({ authorizer }, context, AclOperation.IDEMPOTENT_WRITE)) return true;
+  return isAllowedSomewhere({ authorizer }, context, AclOperation.WRITE, ResourceType.TOPIC);
+}
+
+/** Whether the client may perform the operation on at least one resource of the type. */
+export function isAllowedSomewhere(
+  { authorizer }: Guarded,
+  context: RequestContext,
+  operation: number,
+  resourceType: number,
+): boolean {
+  const requester = { principal: context.principal, host: context.clientHost.slice(1) };
+  return authorizer?.isAllowedSomewhere(requester, operation, resourceType) ?? true;
+}
+
+/** Checks access to configs: topics and groups by name, all others as cluster. Throws `KafkaError`. */
+export function checkConfigAccess(
+  broker: Guarded,
+  context: RequestContext,
+  operation: number,
+  resourceType: number,
+  name: string,
+): void {
+  if (resourceType === ConfigResource.TOPIC) checkTopicAccess(broker, context, operation, name);
+  else if (resourceType === ConfigResource.GROUP) {
+    if (!mayDoToGroup(broker, context, operation, name)) throw groupForbidden(name);
+  } else if (!mayDoToCluster(broker, context, operation)) throw clusterForbidden();
+}

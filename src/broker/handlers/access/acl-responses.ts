@@ -1,0 +1,43 @@
+/** Common parts of the three ACL APIs: conversion of ACLs, and the error without an authorizer. */
+import { KafkaError } from '../../../../protocol/errors.ts';
+import type { Acl, AclFilter } from '../../metadata/image/acls.ts';
+
+interface WireFilter {
+  readonly resourceTypeFilter: number;
+  readonly resourceNameFilter: string | null;
+  readonly patternTypeFilter: number;
+  readonly principalFilter: string | null;
+  readonly hostFilter: string | null;
+  readonly operation: number;
+  readonly permissionType: number;
+}
+
+export function aclFilter(wire: WireFilter): AclFilter {
+  return {
+    resourceType: wire.resourceTypeFilter,
+    resourceName: wire.resourceNameFilter,
+    patternType: wire.patternTypeFilter,
+    principal: wire.principalFilter,
+    host: wire.hostFilter,
+    operation: wire.operation,
+    permissionType: wire.permissionType,
+  };
+}
+
+/** Groups ACLs by resource. */
+export function byResource(acls: readonly Acl[]) {
+  const resources = new Map<string, { resourceType: number; resourceName: string; patternType: number; acls: Acl[] }>();
+  for (const acl of acls) {
+    const { resourceType, resourceName, patternType } = acl;
+    const key = `${resourceType}:${patternType}:${resourceName}`;
+    const resource = resources.get(key) ?? { resourceType, resourceName, patternType, acls: [] };
+    resources.set(key, resource);
+    resource.acls.push(acl);
+  }
+  return [...resources.values()];
+}
+
+/** Throws SECURITY_DISABLED without an authorizer. */
+export function checkSecurity({ authorizer }: { readonly authorizer: object | null }, where = ''): void {
+  if (authorizer === null) throw new KafkaError('SECURITY_DISABLED', `No Authorizer is configured${where}`);
+}

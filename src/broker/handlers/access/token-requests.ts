@@ -1,0 +1,35 @@
+/** Common parts of the delegation token APIs: who may use them, and the conversion of principals. */
+import { KafkaError } from '../../../../protocol/errors.ts';
+import { ANONYMOUS, type Principal, principalName, splitPrincipal } from '../../security/principal.ts';
+import type { RequestContext } from '../request-context.ts';
+
+/**
+ * Throws DELEGATION_TOKEN_REQUEST_NOT_ALLOWED if the client is not authenticated (unless another broker forwarded the
+ * request) or has logged in with a token.
+ */
+export function checkTokenRequest({ principal, securityProtocol, isForwarded }: RequestContext): void {
+  const isUnknown =
+    !isForwarded && (securityProtocol === 'PLAINTEXT' || (securityProtocol === 'SSL' && isAnonymous(principal)));
+  if (!isUnknown && !principal.tokenAuthenticated) return;
+  throw new KafkaError(
+    'DELEGATION_TOKEN_REQUEST_NOT_ALLOWED',
+    'Delegation Token requests are not allowed on PLAINTEXT/1-way SSL channels and on delegation token authenticated channels.',
+  );
+}
+
+function isAnonymous({ type, name }: Principal): boolean {
+  return type === ANONYMOUS.type && name === ANONYMOUS.name;
+}
+
+export function wirePrincipal(text: string): { principalType: string; principalName: string } {
+  const { type, name } = splitPrincipal(text);
+  return { principalType: type, principalName: name };
+}
+
+/** The principal in the request, or else the one that sent it. */
+export function namedOr(
+  { principal }: RequestContext,
+  named: { readonly type: string | null; readonly name: string | null },
+): string {
+  return named.name ? principalName({ type: named.type ?? '', name: named.name }) : principalName(principal);
+}

@@ -1,0 +1,224 @@
+/**
+ * Common parts of AlterConfigs and IncrementalAlterConfigs: the broker's own checks before it asks the controller
+ * (`ConfigAdminManager.preprocess`), and the answers in order of the request.
+ */
+
+import { ErrorCode, errorName, KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
+import { validateMatchPatterns } from '../../config/client-metrics-config.ts';
+import type { PatternMatcher } from '../../config/pattern-matcher.ts';
+import { findBrokerKey } from '../../config/settings.ts';
+import type { Decision } from '../../metadata/control/decision.ts';
+import { AlterConfigOp, type AlteredConfigs } from '../../metadata/controller-requests.ts';
+import { AclOperation } from '../../metadata/image/acls.ts';
+import { ConfigResource } from '../../metadata/image/image.ts';
+import { checkConfigAccess, clusterForbidden, mayDoToCluster } from '../access/access.ts';
+import type { BrokerContext } from '../context.ts';
+import type { RequestContext } from '../request-context.ts';
+import { matcherFor } from './client-patterns.ts';
+
+interface Resource {
+  readonly resourceType: number;
+  readonly resourceName: string;
+  readonly configs: readonly {
+    readonly name: string;
+    readonly value: string | null;
+    readonly configOperation?: number;
+  }[];
+}
+
+export interface Alteration<R extends Resource> {
+  /** Throws `KafkaError`. Undefined if the API cannot change loggers. */
+  readonly alterLoggers?: (resource: R) => void;
+  /** Whether null is allowed, for instance for a removal. */
+  readonly mayBeNull: (config: R['configs'][number]) => boolean;
+  /** Decides in the controller's stead, without effect. */
+  readonly check: (resource: R) => Decision<readonly AlteredConfigs[]>;
+  readonly ask: (resources: readonly R[]) => Promise<readonly AlteredConfigs[]>;
+}
+
+const LISTENER_SSL = /^listener\.name\.[^.]+\.ssl\./;
+/** These configs make the brokers reassign partitions, so they also need the permission of AlterPartitionReassignments. */
+const BALANCING = /^samsa\.(?:auto\.)?balance\b/;
+const SETTING: ReadonlySet<number> = new Set([AlterConfigOp.SET, AlterConfigOp.DELETE]);
+/** The types that the controller stores. */
+const KEPT_TYPES: ReadonlySet<number> = new Set([
+  ConfigResource.TOPIC,
+  ConfigResource.BROKER,
+  ConfigResource.CLIENT_METRICS,
+  ConfigResource.GROUP,
+]);
+
+export async function alterResources<R extends Resource>(
+  resources: readonly R[],
+  context: RequestContext,
+  broker: Pick<BrokerContext, 'authorizer' | 'checkListenerConfigs' | 'config' | 'listenerType' | 'sandbox'>,
+  alteration: Alteration<R>,
+) {
+  const settled = new Map<R, KafkaError | null>();
+  const times = new Map<string, number>();
+  for (const resource of resources) times.set(key(resource), (times.get(key(resource)) ?? 0) + 1);
+  for (const resource of resources) {
+    const isTwice = times.get(key(resource))! > 1;
+    const outcome = beforehand(resource, isTwice, context, broker, alteration);
+    if (outcome !== undefined) settled.set(resource, outcome);
+    else if (resource.resourceType === ConfigResource.BROKER && broker.listenerType === 'broker') {
+      // The controller does not know the other configs of this broker.
+      const [checked] = alteration.check(resource).answer;
+      const failure = checked?.error ?? (await listenerFailure(resource, broker));
+      if (failure !== null) settled.set(resource, failure);
+    } else if (resource.resourceType === ConfigResource.CLIENT_METRICS) {
+      const failure = await patternFailure(resource, matcherFor(broker, context, 'java'));
+      if (failure !== null) settled.set(resource, failure);
+    }
+  }
+  const forwarded = resources.filter((resource) => !settled.has(resource));
+  const altered = forwarded.length === 0 ? [] : await alteration.ask(forwarded);
+  const answers = new Map(altered.map((answer) => [key(answer), answer.error]));
+  // As in Kafka, a controller answers a resource that occurs twice only once.
+  const answered = new Map(
+    resources.map((resource) => [broker.listenerType === 'broker' ? resource : key(resource), resource]),
+  );
+  return Array.from(answered.values(), (resource) => {
+    const error = settled.has(resource) ? settled.get(resource)! : (answers.get(key(resource)) ?? null);
+    const { resourceType, resourceName } = resource;
+    return {
+      resourceType,
+      resourceName,
+      errorCode: error?.errorCode ?? ErrorCode.NONE,
+      errorMessage: error?.message ?? null,
+    };
+  });
+}
+
+/** The controller's answer to the broker, for `Alteration.ask`. */
+export async function alteredByController(
+  forwarded: Promise<{
+    readonly responses: readonly {
+      readonly resourceType: number;
+      readonly resourceName: string;
+      readonly errorCode: number;
+      readonly errorMessage: string | null;
+    }[];
+  }>,
+): Promise<AlteredConfigs[]> {
+  const { responses } = await forwarded;
+  return responses.map(({ resourceType, resourceName, errorCode, errorMessage }) => {
+    const error = errorCode === ErrorCode.NONE ? null : new KafkaError(errorName(errorCode), errorMessage ?? '');
+    return { resourceType, resourceName, error };
+  });
+}
+
+export function failedResources(
+  resources: readonly { readonly resourceType: number; readonly resourceName: string }[],
+  { errorCode, message }: KafkaError,
+) {
+  return resources.map(({ resourceType, resourceName }) => ({
+    resourceType,
+    resourceName,
+    errorCode,
+    errorMessage: message,
+  }));
+}
+
+/** Why the patterns of a client metrics subscription cannot be used; null if they can. */
+async function patternFailure({ configs }: Resource, match: PatternMatcher): Promise<KafkaError | null> {
+  try {
+    for (const { name, value, configOperation = AlterConfigOp.SET } of configs) {
+      if (name === 'match' && configOperation === AlterConfigOp.SET) await validateMatchPatterns(value ?? '', match);
+    }
+    return null;
+  } catch (failure) {
+    return toKafkaError(failure);
+  }
+}
+
+/** Why listeners cannot work with the certificates and keys in a broker's configs; undefined if they can. */
+async function listenerFailure(
+  { resourceName, configs }: Resource,
+  broker: Pick<BrokerContext, 'checkListenerConfigs'>,
+): Promise<KafkaError | null> {
+  if (resourceName === '') return null;
+  if (!configs.some(({ name }) => LISTENER_SSL.test(name))) return null;
+  const changes = new Map(
+    configs
+      .filter(({ configOperation = AlterConfigOp.SET }) => SETTING.has(configOperation))
+      // Kafka's tools send an empty value with a removal.
+      .map(
+        ({ name, value, configOperation }) => [name, configOperation === AlterConfigOp.DELETE ? null : value] as const,
+      ),
+  );
+  const replacesAll = configs.every(({ configOperation }) => configOperation === undefined);
+  try {
+    await broker.checkListenerConfigs({ changes, replacesAll });
+    return null;
+  } catch (failure) {
+    return toKafkaError(failure);
+  }
+}
+
+/** Returns an error, null if the change is done, or undefined if the controller must decide. */
+function beforehand<R extends Resource>(
+  resource: R,
+  isTwice: boolean,
+  context: RequestContext,
+  broker: Pick<BrokerContext, 'authorizer' | 'config' | 'listenerType'>,
+  { alterLoggers, mayBeNull }: Alteration<R>,
+): KafkaError | null | undefined {
+  const { config, listenerType } = broker;
+  const { resourceType, resourceName, configs } = resource;
+  try {
+    if (listenerType === 'broker') {
+      if (isTwice) throw invalid('Each resource must appear at most once.');
+      if (new Set(configs.map(({ name }) => name)).size < configs.length) {
+        throw invalid('Error due to duplicate config keys');
+      }
+      const missing = configs.filter((each) => each.value === null && !mayBeNull(each)).map(({ name }) => name);
+      if (missing.length > 0) throw invalid(`Null value not supported for : ${missing.join(', ')}`);
+    }
+    if (resourceType === ConfigResource.BROKER_LOGGER && alterLoggers === undefined)
+      throw invalid(`Unknown resource type ${resourceType}`);
+    // Only brokers may change a controller's loggers (`ControllerApis.handleIncrementalAlterConfigs`).
+    const isOfController = listenerType === 'controller' && resourceType === ConfigResource.BROKER_LOGGER;
+    const operation = isOfController ? AclOperation.CLUSTER_ACTION : AclOperation.ALTER_CONFIGS;
+    checkConfigAccess(broker, context, operation, resourceType, resourceName);
+    const reassigns = resourceType === ConfigResource.BROKER && configs.some(({ name }) => BALANCING.test(name));
+    if (reassigns && !mayDoToCluster(broker, context, AclOperation.ALTER)) throw clusterForbidden();
+    if (listenerType === 'broker' && resourceType === ConfigResource.BROKER) {
+      if (resourceName !== '') checkNodeId(resourceName, config.nodeId);
+      for (const each of configs) checkIsList(each);
+    }
+    if (resourceType === ConfigResource.BROKER_LOGGER && alterLoggers !== undefined) {
+      alterLoggers(resource);
+      return null;
+    }
+    if (KEPT_TYPES.has(resourceType)) return undefined;
+    if (listenerType === 'broker') throw invalid(`Unknown resource type ${resourceType}`);
+    throw new KafkaError('UNSUPPORTED_VERSION', `Unknown resource type ${resourceType}.`);
+  } catch (failure) {
+    return toKafkaError(failure);
+  }
+}
+
+/** A broker accepts changes to itself and to the cluster's default. Other brokers must check their own configs. */
+function checkNodeId(name: string, nodeId: number): void {
+  if (!/^[+-]?\d+$/.test(name)) throw invalid(`Node id must be an integer, but it is: ${name}`);
+  if (Number(name) !== nodeId) throw invalid(`Unexpected broker id, expected ${nodeId}, but received ${name}`);
+}
+
+/** APPEND and SUBTRACT work only with lists. */
+function checkIsList({ name, configOperation }: Resource['configs'][number]): void {
+  const isAppend = configOperation === AlterConfigOp.APPEND;
+  if (!isAppend && configOperation !== AlterConfigOp.SUBTRACT) return;
+  const type = findBrokerKey(name)?.type;
+  if (type === undefined || type === 'LIST') return;
+  const operation = isAppend ? 'append' : 'subtract';
+  throw new KafkaError('INVALID_CONFIG', `Config value ${operation} is not allowed for config key: ${name}`);
+}
+
+function key({ resourceType, resourceName }: { readonly resourceType: number; readonly resourceName: string }): string {
+  return `${resourceType}:${resourceName}`;
+}
+
+function invalid(message: string): KafkaError {
+  return new KafkaError('INVALID_REQUEST', message);
+}

@@ -1,0 +1,39 @@
+/** What the descriptions of consumer, share and streams groups have in common. */
+import { ErrorCode, toKafkaError } from '../../../../protocol/errors.ts';
+import { AclOperation } from '../../metadata/image/acls.ts';
+import { mayDoToGroup, mayDoToTopic } from '../access/access.ts';
+import { groupOperations } from '../access/authorized-operations.ts';
+import type { BrokerContext } from '../context.ts';
+import type { RequestContext } from '../request-context.ts';
+
+/**
+ * Describes each group, or says why not. Groups that the client may not describe come first, as in Kafka.
+ * @param topicsOf the topics that a description shows. The client must be allowed to describe all of them
+ */
+export async function describeEach<G extends object>(
+  request: { readonly groupIds: readonly string[]; readonly includeAuthorizedOperations: boolean },
+  context: RequestContext,
+  broker: BrokerContext,
+  describe: (groupId: string) => Promise<G>,
+  topicsOf: (group: G) => readonly string[],
+) {
+  const mayDescribe = (group: string): boolean => mayDoToGroup(broker, context, AclOperation.DESCRIBE, group);
+  const hidden = request.groupIds
+    .filter((groupId) => !mayDescribe(groupId))
+    .map((groupId) => ({ groupId, errorCode: ErrorCode.GROUP_AUTHORIZATION_FAILED }));
+  const found = request.groupIds.filter(mayDescribe).map(async (groupId) => {
+    try {
+      const group = await describe(groupId);
+      if (!topicsOf(group).every((topic) => mayDoToTopic(broker, context, AclOperation.DESCRIBE, topic))) {
+        const errorMessage = 'The group has described topic(s) that the client is not authorized to describe.';
+        return { groupId, errorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED, errorMessage };
+      }
+      if (!request.includeAuthorizedOperations) return group;
+      return { ...group, authorizedOperations: groupOperations(broker, context, groupId) };
+    } catch (failure) {
+      const { errorCode, message: errorMessage } = toKafkaError(failure);
+      return { groupId, errorCode, errorMessage };
+    }
+  });
+  return { groups: [...hidden, ...(await Promise.all(found))] };
+}

@@ -1,0 +1,64 @@
+import { ErrorCode, KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
+import type {
+  describeConfigsRequest,
+  describeConfigsResponse,
+} from '../../../../protocol/schema/32-describe-configs.ts';
+import type { Decoded, Encodable } from '../../../../protocol/schema/table.ts';
+import type { Slices } from '../../../common/async/scheduler.ts';
+import type { ConfigEntry } from '../../config/describe.ts';
+
+/**
+ * The maximum number of configs in an answer, up to 200 MB. A resource needs ten bytes in the request and can have 300
+ * configs.
+ */
+const MOST_CONFIGS = 500_000;
+
+type Request = Pick<Decoded<typeof describeConfigsRequest>, 'resources' | 'includeSynonyms' | 'includeDocumentation'>;
+type Result = NonNullable<Encodable<typeof describeConfigsResponse>['results']>[number];
+
+/** Answers repeated resources once. `describe` throws if the client has no permission.  */
+export async function describeResources(
+  request: Request,
+  describe: (resourceType: number, resourceName: string, keys: readonly string[]) => readonly ConfigEntry[],
+  slices: Slices,
+): Promise<Result[]> {
+  const answered = new Set<string>();
+  /** The answers by the complete description, because most resources of a type have the same. */
+  const known = new WeakMap<readonly ConfigEntry[], readonly ConfigEntry[]>();
+  const results: Result[] = [];
+  let count = 0;
+  for (const { resourceType, resourceName, configurationKeys } of request.resources) {
+    if (slices.isOver) await slices.pause();
+    const key = `${resourceType}:${resourceName}`;
+    if (answered.has(key)) continue;
+    answered.add(key);
+    try {
+      if (count >= MOST_CONFIGS) {
+        throw new KafkaError(
+          'POLICY_VIOLATION',
+          `the response would exceed the limit of ${MOST_CONFIGS} configs; describe fewer resources in a request`,
+        );
+      }
+      const entries = describe(resourceType, resourceName, configurationKeys ?? []);
+      let configs = known.get(entries);
+      if (configs === undefined) {
+        configs = entries.map((entry) => ({
+          ...entry,
+          synonyms: request.includeSynonyms ? entry.synonyms : [],
+          documentation: request.includeDocumentation || entry.documentation === '' ? entry.documentation : null,
+        }));
+        known.set(entries, configs);
+      }
+      if (configurationKeys !== null && configurationKeys.length > 0) {
+        const wanted = new Set(configurationKeys);
+        configs = configs.filter(({ name }) => wanted.has(name));
+      }
+      count += configs.length;
+      results.push({ errorCode: ErrorCode.NONE, resourceType, resourceName, configs });
+    } catch (thrown) {
+      const { errorCode, message } = toKafkaError(thrown);
+      results.push({ errorCode, errorMessage: message, resourceType, resourceName, configs: [] });
+    }
+  }
+  return results;
+}

@@ -1,0 +1,36 @@
+/** KIP-951: an answer with a leadership error contains the current leader and its address. */
+import type { KafkaError } from '../../../../protocol/errors.ts';
+import type { BrokerContext } from '../context.ts';
+import type { RequestContext } from '../request-context.ts';
+
+interface CurrentLeader {
+  readonly leaderId?: number | undefined;
+  readonly leaderEpoch?: number | undefined;
+}
+
+/**
+ * The `currentLeader` field of a partition's answer, if the error requires it. A broker without a replica knows the leader
+ * from the metadata.
+ */
+export function leaderHint(
+  { error }: KafkaError,
+  { topic, partition: index }: { readonly topic: string | undefined; readonly partition: number },
+  { replicas, image }: BrokerContext,
+): { currentLeader?: CurrentLeader } {
+  const isAboutLeadership = error === 'NOT_LEADER_OR_FOLLOWER' || error === 'FENCED_LEADER_EPOCH';
+  if (!isAboutLeadership || topic === undefined) return {};
+  const held = replicas.find(topic, index);
+  if (held !== undefined) return { currentLeader: { leaderId: held.leaderId, leaderEpoch: held.leaderEpoch } };
+  const known = image().topicsByName.get(topic)?.partitions.get(index);
+  return known === undefined ? {} : { currentLeader: { leaderId: known.leader, leaderEpoch: known.leaderEpoch } };
+}
+
+/** The addresses of all leaders in the answers. */
+export function nodeEndpointsOf(
+  answers: readonly { readonly currentLeader?: CurrentLeader | undefined }[],
+  { listenerName }: RequestContext,
+  broker: BrokerContext,
+): { nodeId: number; host: string; port: number; rack: string | null }[] {
+  const ids = new Set(answers.map(({ currentLeader }) => currentLeader?.leaderId ?? -1));
+  return broker.liveBrokers(listenerName).filter(({ nodeId }) => ids.has(nodeId));
+}

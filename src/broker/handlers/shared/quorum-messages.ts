@@ -1,0 +1,46 @@
+/** Common parts of the quorum's messages: a single topic with one partition, and the leader in responses. */
+import { ErrorCode, KafkaError } from '../../../../protocol/errors.ts';
+import type { LeaderView } from '../../raft/messages.ts';
+import { METADATA_TOPIC, METADATA_TOPIC_ID } from '../../raft/raft-log.ts';
+
+interface TopicLike<P> {
+  readonly topicName?: string;
+  readonly name?: string;
+  readonly topic?: string;
+  readonly topicId?: string;
+  readonly partitions: readonly P[];
+}
+
+interface PartitionLike {
+  readonly partitionIndex?: number;
+  readonly partition?: number;
+}
+
+/** The requested partition. Throws INVALID_REQUEST unless it is that of `__cluster_metadata`. */
+export function metadataPartition<P extends PartitionLike>(topics: readonly TopicLike<P>[]): P {
+  const [topic] = topics;
+  const partition = topic?.partitions[0];
+  const name = topic?.topicName ?? topic?.name ?? topic?.topic;
+  const isTopic = name === METADATA_TOPIC || topic?.topicId === METADATA_TOPIC_ID;
+  const isOne = topics.length === 1 && topic?.partitions.length === 1;
+  if (partition === undefined || !isOne || !isTopic || (partition.partitionIndex ?? partition.partition) !== 0) {
+    throw new KafkaError('INVALID_REQUEST', `only ${METADATA_TOPIC}-0 is replicated by the quorum`);
+  }
+  return partition;
+}
+
+/** The leader's address on the listener that received the request, in versions that have the field. */
+export function nodeEndpoints(
+  { leaderId, leaderEndpoints }: LeaderView,
+  listenerName: string,
+): { nodeId: number; host: string; port: number }[] {
+  return leaderEndpoints
+    .filter(({ name }) => name === listenerName)
+    .map(({ host, port }) => ({ nodeId: leaderId, host, port }));
+}
+
+/** The partition in responses to Vote, BeginQuorumEpoch and EndQuorumEpoch. */
+export function partitionAnswer<T extends object>({ error, leaderId, leaderEpoch }: LeaderView, rest: T) {
+  const partition = { partitionIndex: 0, errorCode: ErrorCode[error], leaderId, leaderEpoch, ...rest };
+  return [{ topicName: METADATA_TOPIC, partitions: [partition] }];
+}

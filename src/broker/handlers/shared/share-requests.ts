@@ -1,0 +1,142 @@
+/** What ShareFetch and ShareAcknowledge have in common. */
+import { KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
+import { SHARE_VERSION } from '../../metadata/features.ts';
+import { AclOperation } from '../../metadata/image/acls.ts';
+import type { Partition } from '../../replication/partition.ts';
+import { type AcknowledgementBatch, parseAcknowledgements } from '../../share/acknowledgements.ts';
+import { partitionKey, type ShareMember, type TopicIdPartition } from '../../share/share-sessions.ts';
+import { checkTopicAccess } from '../access/access.ts';
+import type { BrokerContext } from '../context.ts';
+import type { RequestContext } from '../request-context.ts';
+import { leaderHint } from './leader-hint.ts';
+
+/** The length of a UUID as text. */
+const LONGEST_MEMBER_ID = 36;
+
+interface ShareRequest {
+  readonly groupId: string | null;
+  readonly memberId: string | null;
+  readonly isRenewAck: boolean;
+  readonly topics: readonly {
+    readonly topicId: string;
+    readonly partitions: readonly {
+      readonly partitionIndex: number;
+      readonly acknowledgementBatches: readonly AcknowledgementBatch[];
+    }[];
+  }[];
+}
+
+export interface RequestedPartition extends TopicIdPartition {
+  readonly batches: readonly AcknowledgementBatch[];
+}
+
+/** The result of a partition's acknowledgements. */
+export interface Acknowledged extends TopicIdPartition {
+  readonly error: KafkaError | undefined;
+}
+
+/** @throws UNSUPPORTED_VERSION if share groups are off, INVALID_REQUEST */
+export function memberOf({ groupId, memberId }: ShareRequest, broker: BrokerContext): ShareMember {
+  if ((broker.image().features.get(SHARE_VERSION) ?? 0) < 1) {
+    throw new KafkaError('UNSUPPORTED_VERSION', `share groups are off; upgrade the feature ${SHARE_VERSION}`);
+  }
+  if (groupId === null) throw new KafkaError('INVALID_REQUEST', 'the request has no group id');
+  if (!memberId || memberId.length > LONGEST_MEMBER_ID) {
+    throw new KafkaError('INVALID_REQUEST', `the member id must have 1 to ${LONGEST_MEMBER_ID} characters`);
+  }
+  return { groupId, memberId };
+}
+
+/** Each partition once. The last entry counts, as in Kafka. */
+export function requestedPartitions({ topics }: ShareRequest): RequestedPartition[] {
+  const requested = new Map<string, RequestedPartition>();
+  for (const { topicId, partitions } of topics) {
+    for (const { partitionIndex: partition, acknowledgementBatches: batches } of partitions) {
+      requested.set(partitionKey({ topicId, partition }), { topicId, partition, batches });
+    }
+  }
+  return [...requested.values()];
+}
+
+/** @throws UNKNOWN_TOPIC_ID, TOPIC_AUTHORIZATION_FAILED, UNKNOWN_TOPIC_OR_PARTITION */
+export function readableTopic(
+  { topicId, partition }: TopicIdPartition,
+  context: RequestContext,
+  broker: BrokerContext,
+): string {
+  const topic = broker.image().topicsById.get(topicId);
+  if (topic === undefined) throw new KafkaError('UNKNOWN_TOPIC_ID', `there is no topic with id ${topicId}`);
+  checkTopicAccess(broker, context, AclOperation.READ, topic.name);
+  if (topic.partitions.has(partition)) return topic.name;
+  throw new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `there is no ${topic.name}-${partition}`);
+}
+
+/** @throws NOT_LEADER_OR_FOLLOWER, KAFKA_STORAGE_ERROR */
+export function ledPartition(
+  topic: string,
+  { topicId, partition }: TopicIdPartition,
+  broker: BrokerContext,
+): Partition {
+  const found = broker.replicas.get({ topic, partition });
+  // The replicas follow the metadata a moment later.
+  if (found.topicId !== topicId) throw new KafkaError('NOT_LEADER_OR_FOLLOWER', `${topic} is being created again`);
+  found.checkLeader(-1);
+  return found;
+}
+
+/** Applies the acknowledgements before it returns. Resolves when all are stored or have failed. */
+export function acknowledgeAll(
+  requested: readonly RequestedPartition[],
+  { groupId, memberId, isRenewAck }: ShareMember & Pick<ShareRequest, 'isRenewAck'>,
+  context: RequestContext,
+  broker: BrokerContext,
+): Promise<Acknowledged[]> {
+  const acknowledge = async (each: RequestedPartition): Promise<Acknowledged> => {
+    const { topicId, partition: index, batches } = each;
+    let partition: Partition | undefined;
+    try {
+      const topic = readableTopic(each, context, broker);
+      const acknowledgements = parseAcknowledgements(batches, isRenewAck);
+      if (acknowledgements.length > 0) {
+        partition = ledPartition(topic, each, broker);
+        partition.traffic.shareAcknowledgements++;
+        const share = broker.shares.find(groupId, partition);
+        if (share === undefined) {
+          throw new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `this leader has delivered nothing of ${partition.name}`);
+        }
+        await share.acknowledge(memberId, acknowledgements);
+      }
+      return { topicId, partition: index, error: undefined };
+    } catch (thrown) {
+      if (partition !== undefined) partition.traffic.failedShareAcknowledgements++;
+      if (!(thrown instanceof KafkaError)) broker.logger.error({ err: thrown, groupId }, 'acknowledgement failed');
+      return { topicId, partition: index, error: toKafkaError(thrown) };
+    }
+  };
+  return Promise.all(requested.map(acknowledge));
+}
+
+type ErrorFields = { errorCode?: number; errorMessage?: string } & ReturnType<typeof leaderHint>;
+
+/** The error fields of a partition's answer, with the current leader if the error asks for it. */
+export function errorFields(
+  error: KafkaError | undefined,
+  wanted: TopicIdPartition,
+  broker: BrokerContext,
+): ErrorFields {
+  if (error === undefined) return {};
+  const topic = broker.image().topicsById.get(wanted.topicId)?.name;
+  const hint = leaderHint(error, { topic, partition: wanted.partition }, broker);
+  return { errorCode: error.errorCode, errorMessage: error.message, ...hint };
+}
+
+/** The `responses` of an answer. */
+export function byTopicId<Answer>(answers: Iterable<readonly [topicId: string, answer: Answer]>) {
+  const topics = new Map<string, Answer[]>();
+  for (const [topicId, answer] of answers) {
+    const partitions = topics.get(topicId);
+    if (partitions === undefined) topics.set(topicId, [answer]);
+    else partitions.push(answer);
+  }
+  return Array.from(topics, ([topicId, partitions]) => ({ topicId, partitions }));
+}

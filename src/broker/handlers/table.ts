@@ -1,0 +1,36 @@
+/** The handlers of each kind of listener, derived from what the handlers declare. */
+import type { ListenerType, Message } from '../../../protocol/schema/table.ts';
+import type { ControllerContext } from './context.ts';
+import type { Handler } from './handler.ts';
+import * as declared from './index.ts';
+
+/** The handlers' message types are erased here, because each codec belongs to its own schema. */
+const handlers: readonly Handler[] = Object.values(declared).sort((a, b) => a.request.apiKey! - b.request.apiKey!);
+
+export const brokerHandlers: readonly Handler[] = servedOn('broker').map((handler) =>
+  handler.forwarding === 'always'
+    ? { ...handler, handle: (request, context, broker) => broker.forward(handler, request, context) }
+    : handler,
+);
+
+export const controllerHandlers: readonly Handler<Message, Message, ControllerContext>[] = servedOn('controller');
+
+function servedOn(listener: ListenerType): Handler[] {
+  return handlers.filter(({ listeners, request }) => (listeners ?? request.listeners)?.includes(listener));
+}
+
+/**
+ * Whether a request may come in an envelope; undefined for an unknown API key. Brokers take only requests that the user's
+ * own broker cannot answer. Without an authorizer any client can send envelopes, so they must not give it the login of
+ * somebody else.
+ */
+export function isForwardable(apiKey: number, to: ListenerType): boolean | undefined {
+  const handler = handlers.find(({ request }) => request.apiKey === apiKey);
+  if (handler === undefined) return undefined;
+  return to === 'controller' ? isForController(handler) : handler.forwarding === undefined;
+}
+
+/** Whether the active controller answers the request, or parts of it (`ApiKeys.forwardable`). */
+export function isForController({ forwarding }: Pick<Handler, 'forwarding'>): boolean {
+  return forwarding === 'always' || forwarding === 'byHandler';
+}

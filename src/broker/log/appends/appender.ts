@@ -1,0 +1,371 @@
+/**
+ * Appends to a log: checks and stamps all waiting batches, updates the log's state, and writes them with a single call.
+ * Synchronous unless it has to wait for the disk or a new segment.
+ */
+import { KafkaError } from '../../../../protocol/errors.ts';
+import { allBatches, type BatchView } from '../../../../protocol/records/batch.ts';
+import type { Clock } from '../../../common/platform/clock.ts';
+import type { DiskRoom } from '../directories/disk-space.ts';
+import type { LogState } from '../log-state.ts';
+import type { Segment } from '../segments/segment.ts';
+import { validateForFollower, validateForLeader } from './batch-validator.ts';
+import type { DiskWrites } from './disk-writes.ts';
+import type { Preparation } from './preparation.ts';
+import { prepare } from './prepare.ts';
+import type { TransactionRules } from './producer-checks.ts';
+
+export type AppendOrigin = 'client' | 'coordinator' | 'raft';
+
+export interface AppendInfo {
+  readonly baseOffset: number;
+  readonly lastOffset: number;
+  /** −1 for CreateTime. */
+  readonly logAppendTimeMs: number;
+  readonly logStartOffset: number;
+  /** The batch is a duplicate of an earlier one, so nothing was written. */
+  readonly isDuplicate: boolean;
+}
+
+/**
+ * Receives the result of an append. Called once, possibly before the call that appends has returned. The log only
+ * reports an exception: the records are written, and other appends are not affected.
+ */
+export interface AppendListener {
+  /** See `RunOptions.client`. Read only if the batches need a worker thread. */
+  readonly client?: string;
+  appended(info: AppendInfo): void;
+  refused(error: unknown): void;
+}
+
+/** The leader epoch for the batches, and their source. */
+export interface LeaderAppend extends TransactionRules {
+  readonly leaderEpoch: number;
+  readonly origin: AppendOrigin;
+}
+
+/** Batches with offsets and epochs from the leader of `leaderEpoch`. */
+export interface FollowerAppend {
+  readonly leaderEpoch: number;
+  readonly origin: 'replication';
+}
+
+export interface PendingAppend {
+  readonly records: Buffer;
+  readonly source: LeaderAppend | FollowerAppend;
+  /** Completed before the append is staged. `undefined` if it was not needed. */
+  readonly preparation: Preparation | undefined;
+  readonly listener: AppendListener;
+}
+
+/** An append that was checked and stamped and waits to be written. */
+interface StagedAppend {
+  readonly pending: PendingAppend;
+  readonly info: AppendInfo;
+  /** `null` for a duplicate. */
+  readonly bytes: Buffer | null;
+}
+
+const LARGEST_WRITE_BYTES = 1024 ** 2;
+
+export class Appender {
+  readonly #log: LogState;
+  readonly #clock: Clock;
+  readonly #writes: DiskWrites;
+  readonly #room: DiskRoom | undefined;
+  #rollOffset = 0;
+
+  constructor(log: LogState, clock: Clock, writes: DiskWrites, room: DiskRoom | undefined) {
+    this.#log = log;
+    this.#clock = clock;
+    this.#writes = writes;
+    this.#room = room;
+  }
+
+  /** Stages and writes all waiting appends. Returns undefined if this needed no waiting. */
+  appendAll(appends: PendingAppend[]): Promise<void> | undefined {
+    let from = 0;
+    let staged: StagedAppend[] = [];
+    let stagedBytes = 0;
+    const nowMs = this.#clock.now();
+    while (from < appends.length) {
+      const pending = appends[from]!;
+      if (this.#log.life !== 'open') {
+        this.#refuse(pending, this.#log.refusal());
+        from++;
+        continue;
+      }
+      if (!this.#log.active.isActive) {
+        return this.#after(this.#log.activate(), appends.slice(from));
+      }
+      const result = this.#stage(pending, nowMs);
+      if (result === 'roll') {
+        const rest = appends.slice(from);
+        return this.#write(staged, stagedBytes)?.then(() => this.#rollFor(rest)) ?? this.#rollFor(rest);
+      }
+      from++;
+      if (result === undefined) continue;
+      staged.push(result);
+      stagedBytes += result.bytes?.length ?? 0;
+      if (stagedBytes >= LARGEST_WRITE_BYTES) {
+        const writing = this.#write(staged, stagedBytes);
+        staged = [];
+        stagedBytes = 0;
+        if (writing !== undefined) return writing.then(() => this.appendAll(appends.slice(from)));
+      }
+    }
+    return this.#write(staged, stagedBytes);
+  }
+
+  /**
+   * Checks and stamps an append and updates the log's state. Returns `roll` if it needs a new segment first, and
+   * `undefined` if it was refused.
+   */
+  #stage(pending: PendingAppend, nowMs: number): StagedAppend | 'roll' | undefined {
+    try {
+      const { source } = pending;
+      this.#checkEpoch(source.leaderEpoch);
+      this.#room?.take(pending.records.length, source.origin === 'coordinator');
+      return source.origin === 'replication'
+        ? this.#stageFollower(pending, source, nowMs)
+        : this.#stageLeader(pending, source, nowMs);
+    } catch (error) {
+      this.#refuse(pending, error);
+      return undefined;
+    }
+  }
+
+  /** The leader may have changed while the append was queued. */
+  #checkEpoch(leaderEpoch: number): void {
+    const { leaderEpoch: current, name } = this.#log;
+    if (leaderEpoch >= current) return;
+    throw new KafkaError(
+      'NOT_LEADER_OR_FOLLOWER',
+      `leader epoch ${leaderEpoch} of ${name} ended before this append was written; the epoch is now ${current}`,
+    );
+  }
+
+  #stageLeader(pending: PendingAppend, leader: LeaderAppend, nowMs: number): StagedAppend | 'roll' {
+    const { config, name } = this.#log;
+    const { origin } = leader;
+    const sent = validateForLeader(pending.records, origin, config, name);
+    const records =
+      pending.preparation?.outcome(config) ?? prepare(pending.records, sent, { origin, config, nowMs, name });
+    const baseOffset = this.#log.nextOffset;
+    for (const batch of sent) {
+      const repeated = this.#log.producers.check(batch, leader, baseOffset);
+      if (repeated === undefined) continue;
+      const { lastOffset, offsetDelta, timestamp } = repeated;
+      const info = {
+        baseOffset: lastOffset - offsetDelta,
+        lastOffset,
+        logAppendTimeMs: timestamp,
+        logStartOffset: this.#log.logStartOffset,
+        isDuplicate: true,
+      };
+      return { pending, info, bytes: null };
+    }
+    const found = records === pending.records ? sent : allBatches(records);
+    const isStamped = config.messageTimestampType === 'LogAppendTime';
+    if (this.#needsRoll(found, records.length, baseOffset, isStamped, nowMs)) return 'roll';
+    const { leaderEpoch } = leader;
+    this.#log.epochs.assign(leaderEpoch, baseOffset);
+    let nextOffset = baseOffset;
+    for (const batch of found) {
+      batch.setBaseOffset(nextOffset);
+      batch.setPartitionLeaderEpoch(leaderEpoch);
+      if (isStamped) batch.setMaxTimestamp('LogAppendTime', nowMs);
+      ({ nextOffset } = batch);
+      this.#book(batch);
+    }
+    this.#log.nextOffset = nextOffset;
+    return {
+      pending,
+      info: {
+        baseOffset,
+        lastOffset: nextOffset - 1,
+        logAppendTimeMs: isStamped ? nowMs : -1,
+        logStartOffset: this.#log.logStartOffset,
+        isDuplicate: false,
+      },
+      bytes: records,
+    };
+  }
+
+  #stageFollower(pending: PendingAppend, { leaderEpoch }: FollowerAppend, nowMs: number): StagedAppend | 'roll' {
+    const found = untilEpoch(validateForFollower(pending.records, this.#log.name), leaderEpoch);
+    const first = found[0];
+    const last = found.at(-1);
+    if (first === undefined || last === undefined) {
+      const lastOffset = this.#log.nextOffset - 1;
+      const info = { baseOffset: lastOffset, lastOffset, logAppendTimeMs: -1, isDuplicate: false };
+      return { pending, info: { ...info, logStartOffset: this.#log.logStartOffset }, bytes: null };
+    }
+    // If the start of an empty log is in the middle of a leader's batch, the log accepts the whole batch.
+    const isEmpty = this.#log.nextOffset === this.#log.logStartOffset && this.#log.active.stagedBytes === 0;
+    if (first.baseOffset < this.#log.nextOffset && !(isEmpty && first.lastOffset >= this.#log.nextOffset)) {
+      throw new KafkaError(
+        'OFFSET_OUT_OF_RANGE',
+        `offset ${first.baseOffset} was appended to ${this.#log.name} as a follower, whose next offset is ${this.#log.nextOffset}`,
+      );
+    }
+    const end = last.start + last.sizeInBytes;
+    if (this.#needsRoll(found, end, undefined, false, nowMs)) return 'roll';
+    const { epochs } = this.#log;
+    for (const batch of found) {
+      this.#book(batch);
+      const { partitionLeaderEpoch, baseOffset } = batch;
+      if (partitionLeaderEpoch > (epochs.latest?.epoch ?? -1)) epochs.assign(partitionLeaderEpoch, baseOffset);
+    }
+    this.#log.nextOffset = last.nextOffset;
+    return {
+      pending,
+      info: {
+        baseOffset: first.baseOffset,
+        lastOffset: last.lastOffset,
+        logAppendTimeMs: -1,
+        logStartOffset: this.#log.logStartOffset,
+        isDuplicate: false,
+      },
+      bytes: pending.records.subarray(0, end),
+    };
+  }
+
+  #book(batch: BatchView): void {
+    const { sizeInBytes, lastOffset, maxTimestamp } = batch;
+    this.#log.active.stage(sizeInBytes, lastOffset, maxTimestamp, this.#log.config.indexIntervalBytes);
+    const aborted = this.#log.producers.apply(batch);
+    if (aborted !== undefined) this.#log.active.stageAborted(aborted);
+  }
+
+  /** The base offset of a new segment, if these batches need one. */
+  #needsRoll(
+    found: readonly BatchView[],
+    bytes: number,
+    assignedBase: number | undefined,
+    isStamped: boolean,
+    nowMs: number,
+  ): boolean {
+    let lastOffset: number;
+    if (assignedBase === undefined) {
+      ({ lastOffset } = found.at(-1)!);
+    } else {
+      lastOffset = assignedBase - 1;
+      for (const batch of found) lastOffset += batch.lastOffsetDelta + 1;
+    }
+    let maxTimestamp = isStamped ? nowMs : -1;
+    if (!isStamped) {
+      for (const batch of found) maxTimestamp = Math.max(maxTimestamp, batch.maxTimestamp);
+    }
+    const isNeeded = this.#log.active.shouldRoll(bytes, lastOffset, maxTimestamp, nowMs, this.#log.config);
+    this.#rollOffset = assignedBase ?? Math.max(found[0]!.baseOffset, this.#log.nextOffset);
+    return isNeeded && this.#rollOffset > this.#log.active.baseOffset;
+  }
+
+  #write(staged: StagedAppend[], stagedBytes: number): Promise<void> | undefined {
+    if (staged.length === 0) return undefined;
+    const segment = this.#log.active;
+    if (stagedBytes === 0) {
+      this.#acknowledge(staged);
+      return undefined;
+    }
+    const buffers: Buffer[] = [];
+    for (const { bytes } of staged) if (bytes !== null) buffers.push(bytes);
+    const position = segment.sizeInBytes;
+    if (this.#writes.mayBlock(stagedBytes)) {
+      let isWritten: boolean;
+      try {
+        isWritten = this.#writes.timed(() => segment.writeSync(buffers, position));
+      } catch (error) {
+        this.#rejectStaged(staged, error);
+        return undefined;
+      }
+      if (isWritten) return this.#written(staged, stagedBytes, segment);
+    }
+    return this.#writes
+      .inParallel(() => segment.write(buffers, position))
+      .then(
+        () => this.#written(staged, stagedBytes, segment),
+        (error) => this.#rejectStaged(staged, error),
+      );
+  }
+
+  /**
+   * The staged batches are in the file. Publishes them to readers, flushes if `flush.messages` requires it, and
+   * acknowledges them.
+   */
+  #written(staged: StagedAppend[], bytes: number, segment: Segment): Promise<void> | undefined {
+    segment.publish();
+    for (const { bytes: appended, info, pending } of staged) {
+      if (appended === null) continue;
+      this.#log.tail.append(info.baseOffset, info.lastOffset + 1, appended, pending.source.origin === 'coordinator');
+    }
+    const messages = this.#log.nextOffset - this.#log.logEndOffset;
+    this.#log.logEndOffset = this.#log.nextOffset;
+    if (this.#log.logEndOffset - this.#log.recoveryPoint < this.#log.config.flushMessages) {
+      this.#committed(staged, bytes, messages);
+      return undefined;
+    }
+    return this.#log.flushTo(this.#log.logEndOffset).then(
+      () => this.#committed(staged, bytes, messages),
+      (error) => this.#rejectStaged(staged, error),
+    );
+  }
+
+  /** Moves the high watermark once for the whole write, before the first acknowledgement. */
+  #committed(staged: readonly StagedAppend[], bytes: number, messages: number): void {
+    try {
+      this.#log.onAppended(bytes, messages);
+    } catch (error) {
+      this.#log.onListenerError(error);
+    }
+    this.#acknowledge(staged);
+  }
+
+  #acknowledge(staged: readonly StagedAppend[]): void {
+    for (const { pending, info } of staged) {
+      try {
+        pending.listener.appended(info);
+      } catch (error) {
+        this.#log.onListenerError(error);
+      }
+    }
+  }
+
+  #rejectStaged(staged: readonly StagedAppend[], error: unknown): void {
+    const failure = this.#log.fail(error, 'append to');
+    for (const { pending } of staged) this.#refuse(pending, failure);
+  }
+
+  #refuse({ listener }: PendingAppend, failure: unknown): void {
+    try {
+      listener.refused(failure);
+    } catch (error) {
+      this.#log.onListenerError(error);
+    }
+  }
+
+  #rollFor(rest: PendingAppend[]): Promise<void> | undefined {
+    return this.#log.life === 'open' ? this.#after(this.#log.roll(this.#rollOffset), rest) : this.appendAll(rest);
+  }
+
+  /** Continues with the appends after `step`. If it fails, they fail as well, and the log if the disk has failed. */
+  async #after(step: Promise<void>, appends: PendingAppend[]): Promise<void> {
+    try {
+      await step;
+    } catch (error) {
+      const failure = this.#log.fail(error, 'open a segment of');
+      for (const append of appends) this.#refuse(append, failure);
+      return;
+    }
+    await this.appendAll(appends);
+  }
+}
+
+/**
+ * The batches before the first one of a later epoch than `leaderEpoch`. The leader may have changed while it answered
+ * the fetch, and this replica has not yet compared its log with the new leader's (KAFKA-18723).
+ */
+function untilEpoch(found: readonly BatchView[], leaderEpoch: number): readonly BatchView[] {
+  const later = found.findIndex(({ partitionLeaderEpoch }) => partitionLeaderEpoch > leaderEpoch);
+  return later < 0 ? found : found.slice(0, later);
+}

@@ -1,0 +1,24 @@
+/** Finds out why a batch cannot be at its position in a segment. Recovery truncates the log at the first such batch. */
+import type { BatchView } from '../../../../protocol/records/batch.ts';
+
+const MAX_RELATIVE_OFFSET = 2 ** 31 - 1;
+
+/**
+ * Returns a text that follows "the batch has", or `undefined` for a valid batch. `nextOffset` is the offset behind the
+ * previous batch, or the segment's base offset. Pass `isValid` if the checksum was checked already.
+ */
+export function batchFault(
+  batch: BatchView,
+  nextOffset: number,
+  segmentBaseOffset: number,
+  isValid = batch.isValid(),
+): string | undefined {
+  if (!isValid) return 'a wrong checksum';
+  const { baseOffset, lastOffset } = batch;
+  if (baseOffset < nextOffset) return `base offset ${baseOffset}, below ${nextOffset}`;
+  if (lastOffset < baseOffset) return `last offset ${lastOffset}, below its base offset ${baseOffset}`;
+  if (lastOffset - segmentBaseOffset > MAX_RELATIVE_OFFSET) {
+    return `last offset ${lastOffset}, too far from the segment's ${segmentBaseOffset}`;
+  }
+  return undefined;
+}

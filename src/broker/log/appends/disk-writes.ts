@@ -1,0 +1,80 @@
+/**
+ * Decides when the logs of a directory write, and on which thread. A write to the page cache takes microseconds, less
+ * than using the thread pool, so it runs on the event loop, with two exceptions:
+ *
+ * - If several logs have large writes in the same turn, up to two of them run in the thread pool at the same time.
+ * - After a slow write, the thread pool does all writes for a while.
+ *
+ * There is one instance for each log directory.
+ */
+import type { Clock } from '../../../common/platform/clock.ts';
+
+/** Larger writes always use the thread pool. A batch of 1 MB is written in less than a millisecond. */
+const LARGEST_BLOCKING_BYTES = 2 * 1024 * 1024;
+/** Smaller writes take less time than a switch to another thread. */
+const SMALLEST_PARALLEL_BYTES = 32 * 1024;
+/** More threads would take the processor from the event loop. */
+const MOST_PARALLEL_WRITES = 2;
+const SLOW_MS = 5;
+/**
+ * The back-off lasts this many times as long as the slow write. So the event loop is blocked for at most a tenth of the
+ * time.
+ */
+const BACKOFF_FACTOR = 10;
+
+export class DiskWrites {
+  readonly #clock: Clock;
+  #backoffUntilMs = Number.NEGATIVE_INFINITY;
+  /** The logs that write in the next turn. */
+  #waiting: (() => void)[] = [];
+  /** How many logs write later in this turn. */
+  #later = 0;
+  /** Writes that are running in the thread pool. */
+  #parallel = 0;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Calls `write` in the next turn of the event loop, so that more appends can join. */
+  readonly schedule = (write: () => void): void => {
+    this.#waiting.push(write);
+    if (this.#waiting.length === 1) this.#clock.nextTurn(this.#writeAll);
+  };
+
+  readonly #writeAll = (): void => {
+    const writes = this.#waiting;
+    this.#waiting = [];
+    this.#later = writes.length;
+    for (const write of writes) {
+      this.#later--;
+      write();
+    }
+  };
+
+  /** Whether a write of `bytes` may run on the event loop now. */
+  mayBlock(bytes: number): boolean {
+    if (bytes > LARGEST_BLOCKING_BYTES || this.#clock.monotonic() < this.#backoffUntilMs) return false;
+    return bytes < SMALLEST_PARALLEL_BYTES || this.#later === 0 || this.#parallel >= MOST_PARALLEL_WRITES;
+  }
+
+  /** Runs a write on the event loop. If it is slow, the back-off begins. */
+  timed<T>(write: () => T): T {
+    const startMs = this.#clock.monotonic();
+    const result = write();
+    const endMs = this.#clock.monotonic();
+    const tookMs = endMs - startMs;
+    if (tookMs > SLOW_MS) this.#backoffUntilMs = endMs + BACKOFF_FACTOR * tookMs;
+    return result;
+  }
+
+  /** Runs a write in the thread pool. */
+  async inParallel(write: () => Promise<void>): Promise<void> {
+    this.#parallel++;
+    try {
+      await write();
+    } finally {
+      this.#parallel--;
+    }
+  }
+}

@@ -1,0 +1,92 @@
+/**
+ * Prepares batches for an append as leader: checks the records of clients, and converts batches to the topic's codec.
+ * Kafka's `LogValidator` after its look at the header.
+ */
+import { KafkaError } from '../../../../protocol/errors.ts';
+import { BATCH_HEADER_BYTES, type BatchView, recordBytes } from '../../../../protocol/records/batch.ts';
+import { withCodec } from '../../../../protocol/records/builder.ts';
+import { type CompressionType, compress } from '../../../../protocol/records/compression.ts';
+import { defaultLogConfig, type LogConfig } from '../log-config.ts';
+import { checkRecordSizes } from '../record-sizes.ts';
+import type { BatchOrigin } from './producer-checks.ts';
+import { checkRecords, type RecordRules } from './record-check.ts';
+
+export interface PrepareRules extends RecordRules {
+  readonly origin: BatchOrigin;
+}
+
+/**
+ * Returns the batches to write: the same buffer, or a new one if a batch needed another codec. May correct the largest
+ * timestamps in place.
+ * @param maxBytes the limit for the decompressed records of each batch
+ * @throws INVALID_RECORD, INVALID_TIMESTAMP, `DecompressedTooLargeError`, and MESSAGE_TOO_LARGE if a converted batch
+ * exceeds `max.message.bytes`
+ */
+export function prepare(buffer: Buffer, found: readonly BatchView[], rules: PrepareRules, maxBytes?: number): Buffer {
+  const converted = found.map((batch) => prepareBatch(batch, rules, maxBytes));
+  if (converted.every((bytes) => bytes === undefined)) return buffer;
+  return Buffer.concat(found.map((batch, at) => converted[at] ?? batch.bytes()));
+}
+
+/** What must happen to a batch. A client's batch is also checked when it is converted. */
+export function workOn(batch: BatchView, rules: PrepareRules): 'nothing' | 'check' | 'convert' {
+  if (batch.compression !== targetOf(batch, rules.config)) return 'convert';
+  return rules.origin === 'client' && mustCheck(batch, rules) ? 'check' : 'nothing';
+}
+
+/** Returns a new batch if it needed another codec. */
+function prepareBatch(batch: BatchView, rules: PrepareRules, maxBytes: number | undefined): Buffer | undefined {
+  const work = workOn(batch, rules);
+  if (work === 'nothing') return undefined;
+  const isCompressed = batch.compression !== 'none';
+  // An uncompressed batch is checked in place.
+  const body =
+    isCompressed || work === 'convert'
+      ? recordBytes(batch, maxBytes, work === 'check' ? reused : undefined)
+      : undefined;
+  if (body !== undefined) checkRecordSizes(batch, body, rules.config.maxDecompressedMessageBytes);
+  if (rules.origin === 'client') checkRecords(batch, rules, body);
+  return work === 'convert' ? convert(batch, body!, rules) : undefined;
+}
+
+let lastMemory: WeakRef<Buffer> | undefined;
+
+/** Memory for records that are only checked. New memory would take longer to get and to collect than the check takes. */
+function reused(bytes: number): Buffer {
+  const last = lastMemory?.deref();
+  if (last !== undefined && last.length >= bytes) return last.subarray(0, bytes);
+  const memory = Buffer.allocUnsafeSlow(bytes);
+  lastMemory = new WeakRef(memory);
+  return memory;
+}
+
+/** Markers are never changed, and a batch with the right codec keeps its compression level. */
+function targetOf({ compression, isControl }: BatchView, { compressionType }: LogConfig): CompressionType {
+  if (compressionType === 'producer' || (isControl && compression === 'none')) return compression;
+  return compressionType === 'uncompressed' ? 'none' : compressionType;
+}
+
+/** With `samsa.log.check.compressed.records=false`, only if the topic's settings depend on the records. */
+function mustCheck(batch: BatchView, { config, nowMs }: PrepareRules): boolean {
+  if (config.checkCompressedRecords || batch.compression === 'none' || config.cleanupPolicy.has('compact')) return true;
+  if (config.maxDecompressedMessageBytes < defaultLogConfig.maxDecompressedMessageBytes) return true;
+  if (batch.timestampType === 'LogAppendTime') return true;
+  if (config.messageTimestampType === 'LogAppendTime') return false;
+  // The header contains no lowest timestamp.
+  const hasLowerBound = config.messageTimestampBeforeMaxMs < nowMs;
+  return hasLowerBound || batch.maxTimestamp - nowMs > config.messageTimestampAfterMaxMs;
+}
+
+function convert(batch: BatchView, body: Buffer, { config, name }: PrepareRules): Buffer {
+  const target = targetOf(batch, config);
+  const level = config.compressionLevels[target];
+  const stored = compress(target, body, level === undefined ? {} : { level });
+  const sizeInBytes = BATCH_HEADER_BYTES + stored.length;
+  if (sizeInBytes > config.maxMessageBytes) {
+    throw new KafkaError(
+      'MESSAGE_TOO_LARGE',
+      `Message batch size is ${sizeInBytes} bytes in append to partition ${name} which exceeds the maximum configured size of ${config.maxMessageBytes}.`,
+    );
+  }
+  return withCodec(batch, target, stored);
+}

@@ -1,0 +1,169 @@
+/** The checks of a producer's batches before the leader appends them. Kafka's `ProducerAppendInfo`. */
+import { KafkaError } from '../../../../protocol/errors.ts';
+import { type BatchView, records } from '../../../../protocol/records/batch.ts';
+import { type EndTxnMarker, readEndTxnMarker } from '../../../../protocol/records/control.ts';
+import type { TopicPartition } from '../directories/file-names.ts';
+import { NO_EPOCH, type ProducedBatch, type ProducerEntry } from './producer-entry.ts';
+import { staleEpoch, type TransactionalBatch, type Verification, Verifications } from './verification.ts';
+
+/** Determines which checks apply. `replication` also stands for batches that are read back from disk. */
+export type BatchOrigin = 'client' | 'coordinator' | 'raft' | 'replication';
+
+/** Rules for appends that belong to a transaction. */
+export interface TransactionRules {
+  /** Records are refused unless their transaction is open in this log or was verified. */
+  readonly mustBeVerified?: boolean;
+  /** The `transaction.version` of a marker's transaction. From 2 on, every transaction has its own epoch. Default: 0. */
+  readonly transactionVersion?: number;
+}
+
+export interface BatchSource extends TransactionRules {
+  readonly origin: BatchOrigin;
+}
+
+const NO_SEQUENCE = -1;
+const MAX_SEQUENCE = 2 ** 31 - 1;
+const MAX_EPOCH = 2 ** 15 - 1;
+
+export class ProducerChecks {
+  readonly verifications = new Verifications();
+  readonly #topicPartition: TopicPartition;
+
+  constructor(topicPartition: TopicPartition) {
+    this.#topicPartition = topicPartition;
+  }
+
+  /** See `ProducerState.beginVerification`. */
+  beginVerification(
+    entry: ProducerEntry | undefined,
+    batch: TransactionalBatch,
+    addsPartition: boolean,
+    nowMs: number,
+  ): Verification | undefined {
+    if (entry !== undefined && batch.producerEpoch < entry.producerEpoch) throw staleEpoch(batch, entry.producerEpoch);
+    return isInTransaction(entry, batch) ? undefined : this.verifications.begin(batch, addsPartition, nowMs);
+  }
+
+  /**
+   * Checks a batch that will be appended at `offset`.
+   * @param entry the state of its producer, if there is one
+   * @returns the earlier batch if this one is a duplicate
+   * @throws INVALID_PRODUCER_EPOCH, OUT_OF_ORDER_SEQUENCE_NUMBER, INVALID_TXN_STATE, TRANSACTION_COORDINATOR_FENCED
+   */
+  check(
+    entry: ProducerEntry | undefined,
+    batch: BatchView,
+    source: BatchSource,
+    offset: number,
+  ): ProducedBatch | undefined {
+    const isFromClient = source.origin === 'client';
+    if (entry !== undefined) {
+      const repeated = isFromClient ? findRepeated(entry, batch) : undefined;
+      if (repeated !== undefined) return repeated;
+      if (batch.isControl) {
+        this.#checkMarker(entry, batch, source.transactionVersion ?? 0, offset);
+        return undefined;
+      }
+      if (batch.producerEpoch < entry.producerEpoch) {
+        throw this.#oldEpoch(batch, offset, `smaller than the last seen epoch ${entry.producerEpoch}`);
+      }
+    }
+    if (batch.isTransactional && !batch.isControl && !isInTransaction(entry, batch)) {
+      this.#checkFirst(entry, batch, source, offset);
+    }
+    if (entry === undefined) return undefined;
+    if (isFromClient) this.#checkSequence(entry, batch, offset);
+    if (entry.currentTransactionFirstOffset >= 0 && !batch.isTransactional) {
+      throw new KafkaError(
+        'INVALID_TXN_STATE',
+        `Expected transactional write from producer ${entry.producerId} at offset ${offset} in partition ${this.#name}`,
+      );
+    }
+    return undefined;
+  }
+
+  /**
+   * Checks the first batch of a transaction. Its sequence must be the first one that was sent. Otherwise a later batch
+   * could overtake one that must be sent again, which would then be out of order for ever.
+   */
+  #checkFirst(entry: ProducerEntry | undefined, batch: BatchView, source: BatchSource, offset: number): void {
+    const { producerId, baseSequence } = batch;
+    const verification = this.verifications.get(batch);
+    if (source.mustBeVerified === true && verification?.isVerified !== true) {
+      throw new KafkaError('INVALID_TXN_STATE', 'Record was not part of an ongoing transaction');
+    }
+    if (verification === undefined || source.origin !== 'client') return;
+    const isNewEpoch = verification.addsPartition && (entry === undefined || entry.batches.length === 0);
+    const highest = isNewEpoch ? 0 : verification.lowestSequence;
+    if (baseSequence <= highest) return;
+    throw new KafkaError(
+      'OUT_OF_ORDER_SEQUENCE_NUMBER',
+      `Out of order sequence number for producer ${producerId} at offset ${offset} in partition ${this.#name}: ${baseSequence} (incoming seq. number), ${highest} (first seq. number of the transaction)`,
+    );
+  }
+
+  #checkSequence(entry: ProducerEntry, batch: BatchView, offset: number): void {
+    const { producerId, producerEpoch, baseSequence } = batch;
+    if (producerEpoch !== entry.producerEpoch) {
+      if (baseSequence === 0 || entry.producerEpoch === NO_EPOCH) return;
+      throw new KafkaError(
+        'OUT_OF_ORDER_SEQUENCE_NUMBER',
+        `Invalid sequence number for new epoch of producer ${producerId} at offset ${offset} in partition ${this.#name}: ${producerEpoch} (request epoch), ${baseSequence} (seq. number), ${entry.producerEpoch} (current producer epoch)`,
+      );
+    }
+    const last = entry.batches.at(-1)?.lastSequence ?? NO_SEQUENCE;
+    if (baseSequence === last + 1 || (baseSequence === 0 && last === MAX_SEQUENCE)) return;
+    throw new KafkaError(
+      'OUT_OF_ORDER_SEQUENCE_NUMBER',
+      `Out of order sequence number for producer ${producerId} at offset ${offset} in partition ${this.#name}: ${baseSequence} (incoming seq. number), ${last} (current end sequence number)`,
+    );
+  }
+
+  /**
+   * With `transaction.version` 2, a marker's epoch is higher than that of the transaction's records. A marker with the
+   * last seen epoch and without an open transaction is repeated, and accepted.
+   */
+  #checkMarker(entry: ProducerEntry, batch: BatchView, transactionVersion: number, offset: number): void {
+    const { producerEpoch } = batch;
+    const { producerEpoch: lastSeen, currentTransactionFirstOffset } = entry;
+    if (producerEpoch < lastSeen) throw this.#oldEpoch(batch, offset, `smaller than the last seen epoch ${lastSeen}`);
+    const isRepeated = currentTransactionFirstOffset < 0 || producerEpoch === MAX_EPOCH;
+    if (transactionVersion >= 2 && producerEpoch === lastSeen && !isRepeated) {
+      throw this.#oldEpoch(batch, offset, 'the epoch of the open transaction; its marker must have a higher one');
+    }
+    const marker = readMarker(batch);
+    if (marker === undefined || marker.coordinatorEpoch >= entry.coordinatorEpoch) return;
+    throw new KafkaError(
+      'TRANSACTION_COORDINATOR_FENCED',
+      `Invalid coordinator epoch for producerId ${entry.producerId} at offset ${offset} in partition ${this.#name}: ${marker.coordinatorEpoch} (zombie), ${entry.coordinatorEpoch} (current)`,
+    );
+  }
+
+  #oldEpoch({ producerId, producerEpoch }: BatchView, offset: number, comparison: string): KafkaError {
+    return new KafkaError(
+      'INVALID_PRODUCER_EPOCH',
+      `Epoch of producer ${producerId} at offset ${offset} in ${this.#name} is ${producerEpoch}, which is ${comparison}`,
+    );
+  }
+
+  get #name(): string {
+    return `${this.#topicPartition.topic}-${this.#topicPartition.partition}`;
+  }
+}
+
+/** Whether the batch continues an open transaction. One with a newer epoch belongs to a later transaction. */
+function isInTransaction(entry: ProducerEntry | undefined, { producerEpoch }: TransactionalBatch): boolean {
+  return entry !== undefined && entry.currentTransactionFirstOffset >= 0 && entry.producerEpoch === producerEpoch;
+}
+
+function findRepeated(entry: ProducerEntry, batch: BatchView): ProducedBatch | undefined {
+  if (batch.producerEpoch !== entry.producerEpoch) return undefined;
+  const { lastSequence, lastOffsetDelta } = batch;
+  return entry.batches.find((kept) => kept.lastSequence === lastSequence && kept.offsetDelta === lastOffsetDelta);
+}
+
+/** The transaction marker in a control batch; `undefined` if compaction has emptied the batch. */
+export function readMarker(batch: BatchView): EndTxnMarker | undefined {
+  const first = records(batch).next();
+  return first.done === true ? undefined : readEndTxnMarker(first.value);
+}

@@ -1,0 +1,196 @@
+/**
+ * The producers of a partition: the last batches of idempotent producers, to recognise duplicates and gaps, and open
+ * transactions, which determine the last stable offset. Kafka's `ProducerStateManager`.
+ */
+
+import type { BatchView } from '../../../../protocol/records/batch.ts';
+import { ascending, OrderedMap } from '../../../common/collections/ordered-map.ts';
+import { type IntegerKey, integerKey } from '../../../common/collections/safe-keys.ts';
+import type { TopicPartition } from '../directories/file-names.ts';
+import type { AbortedTransaction } from '../segments/transaction-index.ts';
+import { type BatchSource, ProducerChecks, readMarker } from './producer-checks.ts';
+import { isExpired, NO_EPOCH, type ProducedBatch, type ProducerEntry } from './producer-entry.ts';
+import type { TransactionalBatch, Verification } from './verification.ts';
+
+/**
+ * The number of batches to remember for each producer. An idempotent client may have 5 in flight to each broker. While
+ * a partition moves, some of them are at the former leader and repeated later, when the new one already has others.
+ * Apache Kafka remembers 5 in all, and then such a client writes them twice.
+ */
+const BATCHES_KEPT = 10;
+
+const NO_OFFSET = -1;
+
+interface MutableEntry {
+  readonly producerId: number;
+  producerEpoch: number;
+  coordinatorEpoch: number;
+  lastTimestamp: number;
+  currentTransactionFirstOffset: number;
+  batches: ProducedBatch[];
+}
+
+interface Completed {
+  readonly lastOffset: number;
+}
+
+export class ProducerState {
+  readonly #checks: ProducerChecks;
+  readonly #producers = new Map<IntegerKey, MutableEntry>();
+  /** Open transactions: first offset → producer id. */
+  readonly #ongoing = new OrderedMap<number, number>(ascending);
+  /** Completed transactions whose markers are not below the high watermark yet, by first offset. */
+  readonly #unreplicated = new OrderedMap<number, Completed>(ascending);
+  /** The offset up to which this state is valid. */
+  #endOffset = 0;
+
+  constructor(topicPartition: TopicPartition) {
+    this.#checks = new ProducerChecks(topicPartition);
+  }
+
+  get endOffset(): number {
+    return this.#endOffset;
+  }
+
+  get size(): number {
+    return this.#producers.size;
+  }
+
+  entries(): Iterable<ProducerEntry> {
+    return this.#producers.values();
+  }
+
+  /** Resets the state to that of an empty log beginning at `offset`. */
+  reset(offset: number, entries: Iterable<ProducerEntry> = []): void {
+    this.#producers.clear();
+    this.#ongoing.clear();
+    this.#unreplicated.clear();
+    this.#endOffset = offset;
+    for (const entry of entries) {
+      this.#producers.set(integerKey(entry.producerId), { ...entry, batches: [...entry.batches] });
+      const { currentTransactionFirstOffset } = entry;
+      if (currentTransactionFirstOffset >= 0) this.#ongoing.set(currentTransactionFirstOffset, entry.producerId);
+    }
+  }
+
+  /**
+   * Begins or continues the verification of the batch's transaction. Returns `undefined` if it is open in this log.
+   * @param addsPartition whether the verification adds the partition to the transaction
+   * @throws INVALID_PRODUCER_EPOCH
+   */
+  beginVerification(batch: TransactionalBatch, addsPartition: boolean, nowMs: number): Verification | undefined {
+    return this.#checks.beginVerification(
+      this.#producers.get(integerKey(batch.producerId)),
+      batch,
+      addsPartition,
+      nowMs,
+    );
+  }
+
+  /** Checks a batch before the leader appends it at `offset`. See `ProducerChecks.check`. */
+  check(batch: BatchView, source: BatchSource, offset: number): ProducedBatch | undefined {
+    const { producerId } = batch;
+    return producerId < 0
+      ? undefined
+      : this.#checks.check(this.#producers.get(integerKey(producerId)), batch, source, offset);
+  }
+
+  /**
+   * Updates the state with a batch that is or will be in the log, with its final offsets.
+   * @returns the transaction that it aborted, for the transaction index
+   */
+  apply(batch: BatchView): AbortedTransaction | undefined {
+    this.#endOffset = batch.nextOffset;
+    const { producerId } = batch;
+    if (producerId < 0) return undefined;
+    if (batch.isTransactional) this.#checks.verifications.onAppended(batch);
+    if (batch.isControl) return this.#applyMarker(batch);
+    const entry = this.#entry(producerId);
+    setEpoch(entry, batch.producerEpoch);
+    const { lastSequence, lastOffset, baseOffset, maxTimestamp } = batch;
+    if (entry.batches.length === BATCHES_KEPT) entry.batches.shift();
+    entry.batches.push({ lastSequence, lastOffset, offsetDelta: lastOffset - baseOffset, timestamp: maxTimestamp });
+    entry.lastTimestamp = maxTimestamp;
+    if (batch.isTransactional && entry.currentTransactionFirstOffset < 0) {
+      entry.currentTransactionFirstOffset = baseOffset;
+      this.#ongoing.set(baseOffset, producerId);
+    }
+    return undefined;
+  }
+
+  /**
+   * The start of the first transaction that is open or ended above the high watermark; `undefined` if there is none.
+   */
+  firstUnstableOffset(): number | undefined {
+    const undecided = this.#ongoing.first()?.[0];
+    const unreplicated = this.#unreplicated.first()?.[0];
+    if (undecided === undefined) return unreplicated;
+    return unreplicated === undefined ? undecided : Math.min(undecided, unreplicated);
+  }
+
+  /** The time of the latest batch in the oldest open transaction, in ms; `undefined` if none is open. */
+  oldestTransactionTimestamp(): number | undefined {
+    const oldest = this.#ongoing.first();
+    return oldest === undefined ? undefined : this.#producers.get(integerKey(oldest[1]))?.lastTimestamp;
+  }
+
+  /** Transactions with markers below `offset` are stable now. */
+  onHighWatermark(offset: number): void {
+    if (this.#unreplicated.size === 0) return;
+    const stable = [...this.#unreplicated.entries()].filter(([, { lastOffset }]) => lastOffset < offset);
+    for (const [firstOffset] of stable) this.#unreplicated.delete(firstOffset);
+  }
+
+  /** Extends the state to `offset`, after a gap in the log or a move of its start. */
+  advanceTo(offset: number): void {
+    this.#endOffset = Math.max(this.#endOffset, offset);
+  }
+
+  /** Removes producers that were inactive for `expirationMs`, unless they are in a transaction. */
+  removeExpired(nowMs: number, expirationMs: number): void {
+    for (const entry of this.#producers.values()) {
+      if (isExpired(entry, nowMs, expirationMs)) this.#producers.delete(integerKey(entry.producerId));
+    }
+    this.#checks.verifications.removeExpired(nowMs, expirationMs);
+  }
+
+  #applyMarker(batch: BatchView): AbortedTransaction | undefined {
+    const marker = readMarker(batch);
+    if (marker === undefined) return undefined;
+    const { producerId, baseOffset: lastOffset } = batch;
+    const entry = this.#entry(producerId);
+    const firstOffset = entry.currentTransactionFirstOffset;
+    setEpoch(entry, batch.producerEpoch);
+    entry.coordinatorEpoch = marker.coordinatorEpoch;
+    entry.lastTimestamp = batch.maxTimestamp;
+    entry.currentTransactionFirstOffset = NO_OFFSET;
+    // A marker without data of its transaction changes nothing for readers.
+    if (firstOffset < 0) return undefined;
+    this.#ongoing.delete(firstOffset);
+    this.#unreplicated.set(firstOffset, { lastOffset });
+    if (marker.type === 'commit') return undefined;
+    return { producerId, firstOffset, lastOffset, lastStableOffset: this.#ongoing.first()?.[0] ?? lastOffset + 1 };
+  }
+
+  #entry(producerId: number): MutableEntry {
+    let entry = this.#producers.get(integerKey(producerId));
+    if (entry === undefined) {
+      entry = {
+        producerId,
+        producerEpoch: NO_EPOCH,
+        coordinatorEpoch: -1,
+        lastTimestamp: -1,
+        currentTransactionFirstOffset: NO_OFFSET,
+        batches: [],
+      };
+      this.#producers.set(integerKey(producerId), entry);
+    }
+    return entry;
+  }
+}
+
+function setEpoch(entry: MutableEntry, producerEpoch: number): void {
+  if (entry.producerEpoch === producerEpoch) return;
+  entry.producerEpoch = producerEpoch;
+  entry.batches = [];
+}

@@ -1,0 +1,105 @@
+/**
+ * Checks the records of a client's batch: the part of Kafka's `LogValidator` that looks at each record. It also refuses
+ * offsets and sizes that would mislead readers, where Kafka overlooks them (ADR 0032).
+ */
+import type { BatchView } from '../../../../protocol/records/batch.ts';
+import { RecordCursor } from '../../../../protocol/records/record-cursor.ts';
+import type { LogConfig } from '../log-config.ts';
+import { InvalidRecordError, type RecordError } from './invalid-record-error.ts';
+
+export interface RecordRules {
+  readonly config: LogConfig;
+  readonly nowMs: number;
+  /** The name of the partition, for messages. */
+  readonly name: string;
+}
+
+/** More would make the answer large, and tell the client nothing new. */
+const MAX_RECORD_ERRORS = 1000;
+const NO_TIMESTAMP = -1;
+
+/**
+ * Checks the structure, offsets, keys and timestamps. As in Kafka, a wrong largest timestamp in the header is corrected.
+ * @param body the batch's decompressed records; omit it for an uncompressed batch
+ * @throws INVALID_RECORD, INVALID_TIMESTAMP
+ */
+export function checkRecords(batch: BatchView, rules: RecordRules, body?: Buffer): void {
+  const cursor = new RecordCursor(batch, body);
+  const { baseTimestamp } = batch;
+  const absentDelta = NO_TIMESTAMP - baseTimestamp;
+  let lowest = Number.POSITIVE_INFINITY;
+  let highest = Number.NEGATIVE_INFINITY;
+  let hasKeys = true;
+  while (cursor.next()) {
+    if (cursor.offsetDelta !== cursor.index) throw outOfOrder(cursor, rules);
+    const delta = cursor.timestampDelta;
+    if (delta > highest) highest = delta;
+    if (delta < lowest && delta !== absentDelta) lowest = delta;
+    if (!cursor.hasKey) hasKeys = false;
+  }
+  const { config, nowMs } = rules;
+  const { messageTimestampType, messageTimestampBeforeMaxMs: beforeMs, messageTimestampAfterMaxMs: afterMs } = config;
+  const isCreateTime = messageTimestampType === 'CreateTime';
+  const isStamped = batch.timestampType === 'LogAppendTime';
+  const isInRange =
+    !isCreateTime || (baseTimestamp + lowest >= nowMs - beforeMs && baseTimestamp + highest <= nowMs + afterMs);
+  if (isStamped || !isInRange || (!hasKeys && config.cleanupPolicy.has('compact'))) checkEach(batch, rules, body);
+  if (!isCreateTime) return;
+  if (isStamped) {
+    // Kafka accepts such batches, for instance copies from a topic with LogAppendTime.
+    batch.setMaxTimestamp('CreateTime', batch.exactMaxTimestamp);
+    return;
+  }
+  const max = Math.max(baseTimestamp + highest, NO_TIMESTAMP);
+  if (!Number.isSafeInteger(baseTimestamp) || !Number.isSafeInteger(max)) correctExactly(batch, body);
+  else if (max !== batch.maxTimestamp) batch.setMaxTimestamp('CreateTime', max);
+}
+
+/** As above, for timestamps outside ±(2^53 − 1). */
+function correctExactly(batch: BatchView, body: Buffer | undefined): void {
+  let max: number | bigint = NO_TIMESTAMP;
+  for (const cursor = new RecordCursor(batch, body); cursor.next(); ) {
+    const { timestamp } = cursor;
+    if (timestamp > max) max = timestamp;
+  }
+  if (BigInt(max) !== batch.exactMaxTimestamp) batch.setMaxTimestamp('CreateTime', max);
+}
+
+/** Finds the records to refuse. */
+function checkEach(batch: BatchView, rules: RecordRules, body: Buffer | undefined): void {
+  const errors: RecordError[] = [];
+  let hasBadTimestamps = false;
+  const needsKeys = rules.config.cleanupPolicy.has('compact');
+  const cursor = new RecordCursor(batch, body);
+  while (errors.length < MAX_RECORD_ERRORS && cursor.next()) {
+    const isKeyMissing = needsKeys && !cursor.hasKey;
+    const message = isKeyMissing
+      ? `Compacted topic cannot accept message without key in topic partition ${rules.name}.`
+      : timestampFault(batch, cursor, rules);
+    if (message === undefined) continue;
+    hasBadTimestamps ||= !isKeyMissing;
+    errors.push({ batchIndex: cursor.index, message });
+  }
+  if (errors.length > 0)
+    throw new InvalidRecordError(hasBadTimestamps ? 'INVALID_TIMESTAMP' : 'INVALID_RECORD', errors);
+}
+
+function timestampFault(batch: BatchView, { timestamp: sent, index }: RecordCursor, rules: RecordRules) {
+  const { nowMs, config } = rules;
+  const { messageTimestampType, messageTimestampBeforeMaxMs: beforeMs, messageTimestampAfterMaxMs: afterMs } = config;
+  const isStamped = batch.timestampType === 'LogAppendTime';
+  const timestamp = isStamped ? batch.exactMaxTimestamp : sent;
+  if (messageTimestampType === 'LogAppendTime' || Number(timestamp) === NO_TIMESTAMP) {
+    if (!isStamped) return undefined;
+    return 'Invalid timestamp type. Producer should not set timestamp type to LogAppendTime.';
+  }
+  const [earliest, latest] = [nowMs - beforeMs, nowMs + afterMs];
+  if (timestamp >= earliest && timestamp <= latest) return undefined;
+  return `Timestamp ${timestamp} of message with offset ${index} is out of range. The timestamp should be within [${earliest}, ${latest}]`;
+}
+
+/** Consumers and compaction rely on a record's own offset. */
+function outOfOrder({ offsetDelta, index }: RecordCursor, { name }: RecordRules): InvalidRecordError {
+  const message = `Inner record with offset delta ${offsetDelta} inside the record batch does not have incremental offsets, expected ${index} in topic partition ${name}.`;
+  return new InvalidRecordError('INVALID_RECORD', [{ batchIndex: index, message }]);
+}

@@ -1,0 +1,194 @@
+/**
+ * The two steps of a compaction, batch by batch: collect the last offset of each key, then drop obsolete records. They
+ * know only bytes and offsets. As generators they can pause after every few records. Kafka's
+ * `Cleaner.buildOffsetMapForSegment` and `cleanInto`, `MemoryRecords.filterTo`.
+ */
+
+import {
+  type BatchView,
+  type NewRecord,
+  type Record,
+  recordBytes,
+  records,
+  recordsIn,
+} from '../../../../protocol/records/batch.ts';
+import { type BatchOptions, buildBatch } from '../../../../protocol/records/builder.ts';
+import { type IntegerKey, integerKey } from '../../../common/collections/safe-keys.ts';
+import { checkRecordSizes } from '../record-sizes.ts';
+import type { OffsetMap } from './offset-map.ts';
+import type { TransactionTracker } from './transaction-tracker.ts';
+
+/** Records between two pauses, about 0.5 ms. */
+const RECORDS_A_STEP = 256;
+
+export interface IndexOptions {
+  readonly map: OffsetMap;
+  readonly transactions: TransactionTracker;
+  /** The first offset that was not compacted before. */
+  readonly startOffset: number;
+  /** The maximum number of keys in the map. */
+  readonly maxKeys: number;
+  /** `max.decompressed.message.bytes` */
+  readonly maxRecordBytes: number;
+}
+
+/**
+ * Adds a batch's keys to the map. Returns true when the map is full; `map.latestOffset` then says how far the batch was
+ * added.
+ */
+export function* indexBatch(batch: BatchView, options: IndexOptions): Generator<undefined, boolean> {
+  const { map, transactions, startOffset, maxKeys, maxRecordBytes } = options;
+  const isAborted = transactions.pass(batch);
+  if (!batch.isControl && !isAborted) {
+    let count = 0;
+    for (const { key, offset } of recordsOf(batch, bodyOf(batch, maxRecordBytes))) {
+      if (++count % RECORDS_A_STEP === 0) yield;
+      if (key === null || offset < startOffset) continue;
+      if (map.size >= maxKeys) return true;
+      if (map.isTight) yield* map.makeRoom();
+      map.put(key, offset);
+    }
+  }
+  if (batch.lastOffset >= startOffset) map.latestOffset = batch.lastOffset;
+  return false;
+}
+
+/** The last record of a producer. */
+export interface LastRecord {
+  /** −1 if it is a transaction marker. */
+  readonly lastDataOffset: number;
+  readonly producerEpoch: number;
+}
+
+export interface FilterOptions {
+  readonly map: OffsetMap;
+  readonly transactions: TransactionTracker;
+  readonly lastRecords: ReadonlyMap<IntegerKey, LastRecord>;
+  /** The batch before it is kept, so that the offset is not lost. */
+  readonly highWatermark: number;
+  readonly nowMs: number;
+  /** `delete.retention.ms` */
+  readonly deleteRetentionMs: number;
+  /** Whether to keep tombstones of magic 0 and 1, which have no delete horizon. */
+  readonly keepsLegacyTombstones: boolean;
+  /** `max.decompressed.message.bytes` */
+  readonly maxRecordBytes: number;
+}
+
+/**
+ * Returns the part of a batch to keep:
+ * - the same bytes if all records stay and the batch is of magic 2;
+ * - a new batch with the remaining records;
+ * - an empty batch, if it holds the producer's state or the end of the log;
+ * - or nothing.
+ *
+ * Tombstones, and markers of transactions without data, get a delete horizon at the first compaction and are removed
+ * after it.
+ */
+export function* filterBatch(batch: BatchView, options: FilterOptions): Generator<undefined, Buffer | undefined> {
+  const { transactions, lastRecords, highWatermark, nowMs } = options;
+  const { isControl, deleteHorizonMs } = batch;
+  const isObsolete = transactions.pass(batch);
+  const hasPassed = deleteHorizonMs !== null && deleteHorizonMs <= nowMs;
+  const dropsRecords = isObsolete && (!isControl || hasPassed);
+  const staysEmpty =
+    batch.nextOffset === highWatermark || isLastOf(batch, lastRecords.get(integerKey(batch.producerId)));
+  if (dropsRecords) return staysEmpty ? emptied(batch) : undefined;
+
+  // A batch can have millions of records, so their objects are not kept. A second pass reads them again.
+  const body = bodyOf(batch, options.maxRecordBytes);
+  const read = (): Generator<Record> => recordsOf(batch, body);
+  const isKept = new Uint8Array(Math.max(body === null ? batch.count : Math.min(batch.count, body.length), 0));
+  let count = 0;
+  let keptCount = 0;
+  let hasTombstones = false;
+  for (const record of read()) {
+    const index = count++;
+    if (count % RECORDS_A_STEP === 0) yield;
+    if (!isControl && !staysRecord(record, batch, options)) continue;
+    isKept[index] = 1;
+    keptCount++;
+    if (record.value === null) hasTombstones = true;
+  }
+  if (keptCount === 0) return staysEmpty ? emptied(batch) : undefined;
+  const needsHorizon = deleteHorizonMs === null && (hasTombstones || (isControl && isObsolete));
+  const horizonMs = needsHorizon ? horizonAfter(options) : deleteHorizonMs;
+  if (batch.magic >= 2 && keptCount === count && horizonMs === deleteHorizonMs) return batch.bytes();
+  return rebuilt(batch, () => keptOf(read(), isKept), horizonMs);
+}
+
+/** The decompressed records; null for magic 0 and 1. */
+function bodyOf(batch: BatchView, maxRecordBytes: number): Buffer | null {
+  if (batch.magic < 2) return null;
+  const body = recordBytes(batch);
+  checkRecordSizes(batch, body, maxRecordBytes);
+  return body;
+}
+
+function recordsOf(batch: BatchView, body: Buffer | null): Generator<Record> {
+  return body === null ? records(batch) : recordsIn(batch, () => body);
+}
+
+function* keptOf(all: Iterable<Record>, isKept: Uint8Array): Generator<Record> {
+  let index = 0;
+  for (const record of all) if (isKept[index++] === 1) yield record;
+}
+
+function isLastOf(batch: BatchView, last: LastRecord | undefined): boolean {
+  if (last === undefined || batch.producerId < 0) return false;
+  if (last.lastDataOffset >= 0) return batch.lastOffset === last.lastDataOffset;
+  // Keep the marker: its epoch is the producer's latest and fences earlier ones.
+  return batch.isControl && batch.producerEpoch === last.producerEpoch;
+}
+
+function staysRecord({ key, value, offset }: Record, batch: BatchView, options: FilterOptions): boolean {
+  const { map, nowMs, keepsLegacyTombstones } = options;
+  if (offset > map.latestOffset) return true;
+  if (key === null || offset < map.get(key)) return false;
+  if (value !== null) return true;
+  if (batch.magic < 2) return keepsLegacyTombstones;
+  const { deleteHorizonMs } = batch;
+  return deleteHorizonMs === null || nowMs < deleteHorizonMs;
+}
+
+/** `null` (never) if the horizon does not fit into a timestamp. */
+function horizonAfter({ nowMs, deleteRetentionMs }: FilterOptions): number | null {
+  const horizonMs = nowMs + deleteRetentionMs;
+  return Number.isSafeInteger(horizonMs) ? horizonMs : null;
+}
+
+function rebuilt(batch: BatchView, kept: () => Iterable<Record>, deleteHorizonMs: number | null): Buffer {
+  const range = batch.magic < 2 ? rangeOf(kept()) : batch;
+  return buildBatch(withDeltas(kept(), range.baseOffset), {
+    ...headerOf(batch),
+    baseOffset: range.baseOffset,
+    lastOffsetDelta: range.lastOffset - range.baseOffset,
+    compression: batch.compression,
+    deleteHorizonMs,
+    ...(batch.timestampType === 'LogAppendTime' ? { maxTimestamp: batch.exactMaxTimestamp } : {}),
+  });
+}
+
+function* withDeltas(all: Iterable<Record>, baseOffset: number): Generator<NewRecord> {
+  for (const record of all) yield { ...record, offsetDelta: record.offset - baseOffset };
+}
+
+function rangeOf(all: Iterable<Record>): { readonly baseOffset: number; readonly lastOffset: number } {
+  const offsets = Array.from(all, ({ offset }) => offset);
+  return { baseOffset: offsets[0]!, lastOffset: offsets.at(-1)! };
+}
+
+function emptied(batch: BatchView): Buffer {
+  return buildBatch([], {
+    ...headerOf(batch),
+    baseOffset: batch.baseOffset,
+    lastOffsetDelta: batch.lastOffsetDelta,
+    maxTimestamp: batch.exactMaxTimestamp,
+  });
+}
+
+function headerOf(batch: BatchView): BatchOptions {
+  const { timestampType, producerId, producerEpoch, baseSequence, isTransactional, isControl } = batch;
+  const { partitionLeaderEpoch } = batch;
+  return { timestampType, producerId, producerEpoch, baseSequence, isTransactional, isControl, partitionLeaderEpoch };
+}

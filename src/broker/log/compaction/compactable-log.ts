@@ -1,0 +1,128 @@
+/** A log as compaction sees it: its segments, how far they may be compacted, and how to replace them. */
+import { type IntegerKey, integerKey } from '../../../common/collections/safe-keys.ts';
+import type { LogConfig } from '../log-config.ts';
+import type { LogState } from '../log-state.ts';
+import { Segment } from '../segments/segment.ts';
+import { type AbortedTransaction, abortedBetween } from '../segments/transaction-index.ts';
+import type { LastRecord } from './batch-steps.ts';
+
+/** The compaction was stopped by a truncation, a deletion, a policy change, or the broker's shutdown. */
+export class CompactionAborted extends Error {
+  readonly code = 'COMPACTION_ABORTED';
+  override readonly name = 'CompactionAborted';
+}
+
+export class CompactableLog {
+  readonly #state: LogState;
+  readonly #alone: (run: () => Promise<void>) => Promise<void>;
+
+  /** @param alone runs a function exclusively in the log's queue */
+  constructor(state: LogState, alone: (run: () => Promise<void>) => Promise<void>) {
+    this.#state = state;
+    this.#alone = alone;
+  }
+
+  get name(): string {
+    return this.#state.name;
+  }
+
+  get config(): LogConfig {
+    return this.#state.config;
+  }
+
+  get logStartOffset(): number {
+    return this.#state.logStartOffset;
+  }
+
+  get logEndOffset(): number {
+    return this.#state.logEndOffset;
+  }
+
+  get highWatermark(): number {
+    return this.#state.highWatermark;
+  }
+
+  get lastStableOffset(): number {
+    return this.#state.lastStableOffset;
+  }
+
+  /** The first offset of the active segment. */
+  get activeOffset(): number {
+    return this.#state.active.baseOffset;
+  }
+
+  /** The segments from the one that contains `from` (or the next one) to the last that begins before `to`. */
+  segments(from: number, to: number): Segment[] {
+    if (from >= to) return [];
+    return [...this.#state.segments.values(this.#state.segments.floor(from)?.[0], to)];
+  }
+
+  /** As `segments`, without the active segment. */
+  sealedSegments(from: number): Segment[] {
+    return this.segments(from, this.activeOffset);
+  }
+
+  /** The first offset after a segment. */
+  endOf(segment: Segment): number {
+    return this.#state.segments.higher(segment.baseOffset)?.[0] ?? this.#state.logEndOffset;
+  }
+
+  lastRecords(): Map<IntegerKey, LastRecord> {
+    const found = new Map<IntegerKey, LastRecord>();
+    for (const { producerId, producerEpoch, batches } of this.#state.producers.entries()) {
+      found.set(integerKey(producerId), { producerEpoch, lastDataOffset: batches.at(-1)?.lastOffset ?? -1 });
+    }
+    return found;
+  }
+
+  /** The aborted transactions that overlap `[from, to)`. */
+  aborted(from: number, to: number): Promise<AbortedTransaction[]> {
+    return abortedBetween(this.#state.segments.values(this.#state.segments.floor(from)?.[0]), from, to);
+  }
+
+  /**
+   * Starts a compaction and completes the files of sealed segments. Returns a function that throws `CompactionAborted`
+   * if the log was truncated or closed since.
+   */
+  async begin(): Promise<() => void> {
+    const { truncations } = this.#state;
+    const check = (): void => {
+      const { life, config } = this.#state;
+      if (life === 'open' && truncations === this.#state.truncations && config.cleanupPolicy.has('compact')) return;
+      throw new CompactionAborted(`${this.name} was truncated, closed or reconfigured during its compaction`);
+    };
+    await this.#state.backgroundDone();
+    check();
+    return check;
+  }
+
+  /** An empty segment that will replace the ones from `first` on. */
+  async newCleaned(first: Segment): Promise<Segment> {
+    const cleaned = new Segment({
+      storage: this.#state.storage,
+      baseOffset: first.baseOffset,
+      createdMs: await first.lastModifiedMs(),
+      suffix: '.cleaned',
+    });
+    // Removes files of an aborted compaction.
+    await cleaned.remove();
+    await cleaned.activate();
+    return cleaned;
+  }
+
+  /** The disk failed during a compaction: the log stops, and its log dir goes offline. */
+  fail(error: unknown): void {
+    this.#state.fail(error, 'compact');
+  }
+
+  /** Replaces `old` with `cleaned`. Throws `CompactionAborted` if the old segments are no longer in the log. */
+  replace(cleaned: Segment, old: readonly Segment[], check: () => void): Promise<void> {
+    return this.#alone(async () => {
+      check();
+      if (old.some((segment) => this.#state.segments.get(segment.baseOffset) !== segment)) {
+        throw new CompactionAborted(`segments of ${this.name} were deleted during their compaction`);
+      }
+      await this.#state.replaceSegments(cleaned, old);
+    });
+  }
+}

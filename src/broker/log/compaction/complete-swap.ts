@@ -1,0 +1,81 @@
+/**
+ * Completes or reverts the replacement of segments that a crash interrupted. A replacement goes through these steps:
+ * the new segment has the suffix `.cleaned` while it is written and `.swap` once it is complete; then the old segments
+ * become `.deleted`; then the new one loses its suffix. So a start removes `.cleaned` files, together with the `.swap`
+ * files of the same segment, and moves each complete `.swap` segment into place. Kafka's `LogLoader.load`.
+ */
+import type { Logger } from '../../../common/platform/logging/logger.ts';
+import { offsetOfFile } from '../directories/file-names.ts';
+import { isLogFile, isSegmentFile } from '../directories/log-files.ts';
+import { Segment } from '../segments/segment.ts';
+import type { LogStorage } from '../segments/segment-files.ts';
+
+const REMOVED_SUFFIXES = ['.deleted', '.cleaned', '.tmp'];
+const SWAP = '.swap';
+
+/** Returns whether it changed the directory's files. */
+export async function completeSwap(
+  storage: LogStorage,
+  allNames: readonly string[],
+  logger: Pick<Logger, 'info'>,
+): Promise<boolean> {
+  const names = allNames.filter(isLogFile);
+  const removed = names.filter((name) => REMOVED_SUFFIXES.some((suffix) => name.endsWith(suffix)));
+  const swaps = names.filter((name) => name.endsWith(SWAP));
+  if (removed.length === 0 && swaps.length === 0) return false;
+  const { fs, directory } = storage;
+  const remove = (name: string): Promise<void> => fs.remove(`${directory}/${name}`);
+  const cleanedFrom = Math.min(...removed.filter((name) => name.endsWith('.cleaned')).map(offsetIn));
+  const whole = swaps.filter((name) => offsetIn(name) < cleanedFrom);
+  // Remove the `.swap` files first. Without the `.cleaned` files beside them, an incomplete segment would look
+  // complete.
+  for (const name of swaps) if (!whole.includes(name)) await remove(name);
+  for (const name of removed) await remove(name);
+  if (whole.length === 0) return true;
+  const [from, to] = await rangeOf(storage, whole);
+  for (const name of names) {
+    const offset = offsetIn(name);
+    const isReplaced = isSegmentFile(name) && offset >= from && offset < to;
+    if (isReplaced && !name.endsWith(SWAP) && !removed.includes(name)) await remove(name);
+  }
+  // Rename the `.log` files first. The next start would remove an index whose log is still a `.swap`.
+  const logsFirst = [...whole.filter(isLogSwap), ...whole.filter((name) => !isLogSwap(name))];
+  for (const name of logsFirst) await fs.rename(`${directory}/${name}`, `${directory}/${name.slice(0, -SWAP.length)}`);
+  logger.info(
+    { directory, files: whole },
+    'completed the replacement of compacted segments, which a crash had interrupted',
+  );
+  return true;
+}
+
+/** The range of offsets in the compacted segments. */
+async function rangeOf(storage: LogStorage, swaps: readonly string[]): Promise<[number, number]> {
+  let from = Number.POSITIVE_INFINITY;
+  let to = Number.NEGATIVE_INFINITY;
+  for (const name of swaps.filter(isLogSwap)) {
+    const baseOffset = offsetIn(name);
+    const { size, modifiedMs } = storage.fs.startup.stat(`${storage.directory}/${name}`);
+    const segment = new Segment({
+      storage,
+      baseOffset,
+      createdMs: modifiedMs,
+      modifiedMs,
+      sizeInBytes: size,
+      suffix: SWAP,
+    });
+    from = Math.min(from, baseOffset);
+    to = Math.max(to, await segment.nextOffset());
+    await segment.close();
+  }
+  return [from, to];
+}
+
+function isLogSwap(name: string): boolean {
+  return offsetOfFile(name, `.log${SWAP}`) !== undefined;
+}
+
+/** The offset at the beginning of a file's name; `NaN` for other files. */
+function offsetIn(name: string): number {
+  const dot = name.indexOf('.');
+  return offsetOfFile(name, name.slice(dot)) ?? Number.NaN;
+}

@@ -1,0 +1,77 @@
+/**
+ * Hashes keys to 128 bits: HalfSipHash-2-4 (Aumasson and Bernstein), twice, each with a random secret. Without the
+ * secrets nobody can construct two keys that collide. Among 10^9 keys a collision has a probability of 10^-21. For
+ * short keys this is several times faster than SHA-256 of `node:crypto`, which is used for long ones (ADR 0004).
+ */
+import { hash } from 'node:crypto';
+import { systemRandom } from '../../../common/platform/random.ts';
+
+const OUTPUT_64 = 0xee;
+const COMPRESSION_ROUNDS = 2;
+const FINAL_ROUNDS = 4;
+const LONGEST_BYTES = 128;
+
+export class KeyHash {
+  readonly #words = new Uint32Array(4);
+  readonly #secret: Int32Array;
+
+  /** @param secret four words */
+  constructor(secret = Int32Array.from({ length: 4 }, () => systemRandom.bytes(4).readInt32LE())) {
+    this.#secret = secret;
+  }
+
+  /** Returns the same array for every key. */
+  of(key: Buffer): Uint32Array {
+    const words = this.#words;
+    if (key.length > LONGEST_BYTES) {
+      const digest = hash('sha256', key, 'buffer');
+      for (let at = 0; at < words.length; at++) words[at] = digest.readUInt32LE(4 * at);
+      return words;
+    }
+    const secret = this.#secret;
+    halfSipHash(key, secret[0]!, secret[1]!, words, 0);
+    halfSipHash(key, secret[2]!, secret[3]!, words, 2);
+    return words;
+  }
+}
+
+/** Writes two words to `into` at `at`. Keeps its state in local variables, which is twice as fast as in fields. */
+function halfSipHash(data: Buffer, k0: number, k1: number, into: Uint32Array, at: number): void {
+  const { length } = data;
+  const wholeWords = length >> 2;
+  let v0 = k0;
+  let v1 = k1 ^ OUTPUT_64;
+  let v2 = 0x6c796765 ^ k0;
+  let v3 = 0x74656462 ^ k1;
+  // All words, the last of which contains the length, and two final rounds.
+  for (let step = 0; step <= wholeWords + 2; step++) {
+    let word = 0;
+    let rounds = COMPRESSION_ROUNDS;
+    if (step < wholeWords) {
+      const from = step * 4;
+      word = data[from]! | (data[from + 1]! << 8) | (data[from + 2]! << 16) | (data[from + 3]! << 24);
+    } else if (step === wholeWords) {
+      word = length << 24;
+      for (let from = wholeWords * 4; from < length; from++) word |= data[from]! << (8 * (from & 3));
+    } else {
+      rounds = FINAL_ROUNDS;
+      if (step === wholeWords + 1) v2 ^= OUTPUT_64;
+      else v1 ^= 0xdd;
+    }
+    v3 ^= word;
+    for (let round = 0; round < rounds; round++) {
+      v0 = (v0 + v1) | 0;
+      v1 = ((v1 << 5) | (v1 >>> 27)) ^ v0;
+      v0 = (v0 << 16) | (v0 >>> 16);
+      v2 = (v2 + v3) | 0;
+      v3 = ((v3 << 8) | (v3 >>> 24)) ^ v2;
+      v0 = (v0 + v3) | 0;
+      v3 = ((v3 << 7) | (v3 >>> 25)) ^ v0;
+      v2 = (v2 + v1) | 0;
+      v1 = ((v1 << 13) | (v1 >>> 19)) ^ v2;
+      v2 = (v2 << 16) | (v2 >>> 16);
+    }
+    v0 ^= word;
+    if (step > wholeWords) into[at + step - wholeWords - 1] = v1 ^ v3;
+  }
+}

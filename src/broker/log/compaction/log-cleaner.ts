@@ -1,0 +1,260 @@
+/**
+ * Compacts the broker's logs, the dirtiest first. Also applies retention to compacted logs, so that the two never run
+ * at the same time. Kafka's `LogCleaner` and `LogCleanerManager`, with tasks on the event loop instead of threads.
+ */
+import { KafkaError } from '../../../../protocol/errors.ts';
+import type { Clock, Timer } from '../../../common/platform/clock.ts';
+import { isOfFileSystem } from '../../../common/platform/files/file-system.ts';
+import type { Logger } from '../../../common/platform/logging/logger.ts';
+import { type Executor, ExecutorError } from '../../../common/platform/workers/executor.ts';
+import type { Log } from '../log.ts';
+import type { LogConfig } from '../log-config.ts';
+import { Throttle } from '../throttle.ts';
+import { cleanLog } from './cleaner.ts';
+import { CompactionAborted } from './compactable-log.ts';
+import { type DirtyRange, dirtyRange, isDue } from './dirty-range.ts';
+
+/** The broker's settings, which may change at any time. */
+export interface CleanerConfig {
+  /** `log.cleaner.threads`: how many logs are compacted at the same time. */
+  readonly threads: number;
+  /** `log.cleaner.backoff.ms`: how long to wait when no log is dirty enough. */
+  readonly backoffMs: number;
+  /** `log.cleaner.dedupe.buffer.size`, for all compactions together. */
+  readonly dedupeBufferBytes: number;
+  /** `log.cleaner.io.buffer.load.factor` */
+  readonly loadFactor: number;
+  /** `log.cleaner.io.buffer.size`, for all compactions together; half of it is for reading. */
+  readonly ioBufferBytes: number;
+  /** `log.cleaner.io.max.bytes.per.second`, for reads and writes of all compactions together. */
+  readonly maxIoBytesPerSecond: number;
+}
+
+/** Kafka's defaults. */
+export const defaultCleanerConfig: CleanerConfig = {
+  threads: 1,
+  backoffMs: 15_000,
+  dedupeBufferBytes: 128 * 1024 ** 2,
+  loadFactor: 0.9,
+  ioBufferBytes: 512 * 1024,
+  maxIoBytesPerSecond: Number.MAX_VALUE,
+};
+
+/** Stores how far each log was compacted (`cleaner-offset-checkpoint`). */
+export interface CleanerCheckpoint {
+  cleanerOffset(tp: Log['topicPartition']): number | undefined;
+  setCleanerOffset(tp: Log['topicPartition'], offset: number): Promise<void>;
+}
+
+export interface Cleanable {
+  readonly log: Log;
+  readonly checkpoint: CleanerCheckpoint;
+}
+
+export interface LogCleanerOptions {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly config: () => CleanerConfig;
+  readonly executor: Executor;
+  /** The current logs. */
+  readonly logs: () => Iterable<Cleanable>;
+}
+
+/** Retries after a worker thread died during a compaction. */
+const RETRIES = 2;
+
+class Stopped extends CompactionAborted {}
+
+export class LogCleaner {
+  readonly #options: LogCleanerOptions;
+  readonly #throttle: Throttle;
+  readonly #tasks = new Map<number, Promise<void>>();
+  /** Logs that are being compacted or shortened by retention. */
+  readonly #busy = new Set<Log>();
+  /**
+   * Logs whose compaction failed, with their configs then. They are skipped until these change: a record may be above
+   * `max.decompressed.message.bytes`. Apache Kafka skips them until it restarts.
+   */
+  readonly #uncleanable = new WeakMap<Log, LogConfig>();
+  /** Consecutive failures of a log's compaction because its worker died. */
+  readonly #failures = new WeakMap<Log, number>();
+  readonly #sleepers = new Map<Timer, () => void>();
+  #isStopped = false;
+
+  constructor(options: LogCleanerOptions) {
+    this.#options = options;
+    this.#throttle = new Throttle(options.clock);
+  }
+
+  start(): void {
+    for (let task = 0; task < this.#threads; task++) {
+      if (!this.#tasks.has(task)) this.#tasks.set(task, this.#run(task));
+    }
+  }
+
+  /** Aborts all compactions and resolves when they have ended. */
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    for (const [timer, wake] of this.#sleepers) {
+      timer.cancel();
+      wake();
+    }
+    await Promise.all(this.#tasks.values());
+  }
+
+  /** Compacts the dirtiest log if it is dirty enough, and applies retention to compacted logs. */
+  async cleanOnce(): Promise<boolean> {
+    const filthiest = await this.#filthiest();
+    if (filthiest !== undefined) await this.#clean(filthiest.cleanable, filthiest.range);
+    await this.#deleteOldSegments();
+    return filthiest !== undefined;
+  }
+
+  async #run(task: number): Promise<void> {
+    await this.#sleep(this.#options.config().backoffMs);
+    while (!this.#isStopped && task < this.#threads) {
+      this.start();
+      const hasCleaned = await this.cleanOnce();
+      await this.#sleep(hasCleaned ? 0 : this.#options.config().backoffMs);
+    }
+    this.#tasks.delete(task);
+  }
+
+  /** Finds the dirtiest log that is due and marks it as busy. */
+  async #filthiest(): Promise<{ cleanable: Cleanable; range: DirtyRange } | undefined> {
+    let filthiest: { cleanable: Cleanable; range: DirtyRange } | undefined;
+    for (const cleanable of [...this.#free()]) {
+      const { log, checkpoint } = cleanable;
+      if (this.#isStopped || log.isClosed || this.#busy.has(log)) continue;
+      await this.#guarded(log, async () => {
+        const { topicPartition, config } = log;
+        const range = await dirtyRange(log.compactable, checkpoint.cleanerOffset(topicPartition), this.#now());
+        if (range.resetReason !== null) await this.#reset(cleanable, range);
+        if (range.totalBytes === 0 || !isDue(range, config.minCleanableDirtyRatio)) return;
+        if (filthiest === undefined || range.ratio > filthiest.range.ratio) filthiest = { cleanable, range };
+      });
+    }
+    // Another task may have taken it.
+    if (filthiest === undefined || this.#busy.has(filthiest.cleanable.log)) return undefined;
+    this.#busy.add(filthiest.cleanable.log);
+    return filthiest;
+  }
+
+  async #reset({ log, checkpoint }: Cleanable, { firstDirtyOffset, resetReason }: DirtyRange): Promise<void> {
+    // Retention moves the start of such a log regularly, so this is normal.
+    if (!log.config.cleanupPolicy.has('delete')) {
+      this.#options.logger.warn(
+        { log: log.compactable.name, firstDirtyOffset },
+        `the log will be compacted from its start again: ${resetReason}`,
+      );
+    }
+    await checkpoint.setCleanerOffset(log.topicPartition, firstDirtyOffset);
+  }
+
+  async #clean({ log, checkpoint }: Cleanable, range: DirtyRange): Promise<void> {
+    const { clock, executor, logger } = this.#options;
+    const config = this.#options.config();
+    const startMs = clock.monotonic();
+    await this.#whileBusy(log, async () => {
+      const { endOffset, readBytes, writtenBytes } = await cleanLog(log.compactable, range, {
+        clock,
+        executor,
+        mapBytes: Math.floor(config.dedupeBufferBytes / this.#threads),
+        mapLoadFactor: config.loadFactor,
+        ioBytes: Math.floor(config.ioBufferBytes / this.#threads / 2),
+        throttle: async (bytes) => {
+          log.room?.spend(bytes);
+          // Read the rate each time: it may change during a compaction that takes hours.
+          const waitMs = this.#throttle.spend(bytes, this.#options.config().maxIoBytesPerSecond);
+          if (waitMs > 0) await this.#sleep(waitMs);
+        },
+        checkStopped: () => {
+          if (log.room?.isFull) throw new Stopped('the disk is nearly full');
+          if (this.#isStopped) throw new Stopped('the broker is stopping');
+        },
+      });
+      this.#failures.delete(log);
+      await checkpoint.setCleanerOffset(log.topicPartition, endOffset);
+      const ms = Math.round(clock.monotonic() - startMs);
+      const from = range.firstDirtyOffset;
+      logger.info({ log: log.compactable.name, from, to: endOffset, readBytes, writtenBytes, ms }, 'compacted a log');
+    });
+  }
+
+  async #deleteOldSegments(): Promise<void> {
+    for (const { log } of [...this.#free()]) {
+      if (this.#isStopped || log.isClosed || this.#busy.has(log)) continue;
+      this.#busy.add(log);
+      await this.#whileBusy(log, async () => void (await log.deleteOldSegments()));
+    }
+  }
+
+  *#free(): Generator<Cleanable> {
+    for (const cleanable of this.#options.logs()) {
+      const { log } = cleanable;
+      if (log.config.cleanupPolicy.has('compact') && this.#uncleanable.get(log) !== log.config) yield cleanable;
+    }
+  }
+
+  /** Runs work on a busy log, then releases the log. */
+  async #whileBusy(log: Log, run: () => Promise<void>): Promise<void> {
+    try {
+      await this.#guarded(log, run);
+    } finally {
+      this.#busy.delete(log);
+    }
+  }
+
+  async #guarded(log: Log, run: () => Promise<void>): Promise<void> {
+    const { config } = log;
+    try {
+      await run();
+    } catch (error) {
+      if (error instanceof CompactionAborted || log.isClosed) return;
+      if (error instanceof ExecutorError && this.#mayTryAgain(log, error)) return;
+      if (error instanceof KafkaError && error.error === 'KAFKA_STORAGE_ERROR') return;
+      if (isOfFileSystem(error)) {
+        log.compactable.fail(error);
+        return;
+      }
+      this.#uncleanable.set(log, config);
+      this.#options.logger.error(
+        { log: log.compactable.name, err: error },
+        'a log cannot be compacted and is skipped until its configs change or the broker restarts; check its segments with samsa dump-log',
+      );
+    }
+  }
+
+  /** Whether to retry after a failure of the worker thread. Gives up when it fails every time. */
+  #mayTryAgain(log: Log, error: ExecutorError): boolean {
+    if (error.code === 'EXECUTOR_CLOSED') return true;
+    const failures = (this.#failures.get(log) ?? 0) + 1;
+    this.#failures.set(log, failures);
+    if (failures > RETRIES) return false;
+    this.#options.logger.warn(
+      { log: log.compactable.name, err: error },
+      'a compaction failed and left the log unchanged; it will be retried',
+    );
+    return true;
+  }
+
+  get #threads(): number {
+    return Math.max(this.#options.config().threads, 1);
+  }
+
+  #now(): number {
+    return this.#options.clock.now();
+  }
+
+  #sleep(ms: number): Promise<void> {
+    if (this.#isStopped) return Promise.resolve();
+    return new Promise((resolve) => {
+      const wake = (): void => {
+        this.#sleepers.delete(timer);
+        resolve();
+      };
+      const timer = this.#options.clock.after(ms, wake, 'upkeep');
+      this.#sleepers.set(timer, resolve);
+    });
+  }
+}

@@ -1,0 +1,66 @@
+/**
+ * Follows the transactions in a log while compaction reads it from front to back. Knows which data was aborted, and
+ * which markers belong to transactions without remaining data. Kafka's `CleanedTransactionMetadata`.
+ */
+import { type BatchView, records } from '../../../../protocol/records/batch.ts';
+import { controlType } from '../../../../protocol/records/control.ts';
+import { ascending, OrderedMap } from '../../../common/collections/ordered-map.ts';
+import type { AbortedTransaction } from '../segments/transaction-index.ts';
+
+interface Aborted {
+  readonly transaction: AbortedTransaction;
+  hasData: boolean;
+}
+
+export class TransactionTracker {
+  /** Called for each aborted transaction that still has data. Readers need it in the new segment's index. */
+  onAborted: (transaction: AbortedTransaction) => void = () => {};
+  /** Producers with records in transactions that will be committed. */
+  readonly #committed = new Set<number>();
+  readonly #aborted = new Map<number, Aborted>();
+  /** Aborted transactions by first offset whose batches have not been read yet. */
+  readonly #pending = new OrderedMap<number, AbortedTransaction>(ascending);
+
+  /** Adds aborted transactions from the transaction indexes, before their batches are read. Duplicates are allowed. */
+  expect(transactions: Iterable<AbortedTransaction>): void {
+    for (const transaction of transactions) this.#pending.set(transaction.firstOffset, transaction);
+  }
+
+  /** Reads a batch. Returns true for aborted data, and for a marker without any data before it. */
+  pass(batch: BatchView): boolean {
+    this.#begin(batch.lastOffset);
+    if (batch.isControl) return this.#passControl(batch);
+    if (!batch.isTransactional) return false;
+    const aborted = this.#aborted.get(batch.producerId);
+    if (aborted === undefined) {
+      this.#committed.add(batch.producerId);
+      return false;
+    }
+    aborted.hasData = true;
+    return true;
+  }
+
+  #passControl(batch: BatchView): boolean {
+    const first = records(batch).next();
+    // An earlier compaction emptied the batch.
+    if (first.done === true) return true;
+    const type = controlType(first.value);
+    if (type === 'commit') return !this.#committed.delete(batch.producerId);
+    if (type !== 'abort') return false;
+    const aborted = this.#aborted.get(batch.producerId);
+    this.#aborted.delete(batch.producerId);
+    if (aborted?.hasData !== true) return true;
+    this.onAborted(aborted.transaction);
+    return false;
+  }
+
+  #begin(offset: number): void {
+    for (let next = this.#pending.first(); next !== undefined && next[0] <= offset; next = this.#pending.first()) {
+      const [firstOffset, transaction] = next;
+      this.#pending.delete(firstOffset);
+      if (!this.#aborted.has(transaction.producerId)) {
+        this.#aborted.set(transaction.producerId, { transaction, hasData: false });
+      }
+    }
+  }
+}

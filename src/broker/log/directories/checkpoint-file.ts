@@ -1,0 +1,84 @@
+/**
+ * Kafka's checkpoint files: a version, a count, then one entry in each line. Used for the offsets of many logs (such as
+ * `recovery-point-offset-checkpoint`) and for the epochs of one log (`leader-epoch-checkpoint`).
+ *
+ * Kafka's format has no checksum, and a wrong digit in a log start hides records for ever. So files with offsets end with
+ * an entry of a topic that cannot exist, whose offset is the checksum of the others. Apache Kafka ignores it.
+ */
+import { crc32c } from '../../../../protocol/records/crc32c.ts';
+import type { TopicPartition } from './file-names.ts';
+
+const VERSION = '0';
+const CHECKSUM = '#crc32c 0 ';
+
+export interface OffsetEntry extends TopicPartition {
+  readonly offset: number;
+}
+
+export interface EpochEntry {
+  readonly epoch: number;
+  readonly startOffset: number;
+}
+
+/** Invalid text in a checkpoint file. The message says where. */
+export class CheckpointError extends Error {
+  readonly code = 'MALFORMED_CHECKPOINT';
+  override readonly name = 'CheckpointError';
+}
+
+export function formatOffsets(entries: readonly OffsetEntry[]): string {
+  const lines = entries.map(({ topic, partition, offset }) => `${topic} ${partition} ${offset}`);
+  return format(lines.length === 0 ? [] : [...lines, CHECKSUM + checksumOf(lines)]);
+}
+
+/** Files of Apache Kafka have no checksum. */
+export function parseOffsets(text: string, path: string): OffsetEntry[] {
+  const lines = text.trimEnd().split('\n').slice(2);
+  const last = lines.at(-1) ?? '';
+  const hasChecksum = last.startsWith(CHECKSUM);
+  if (hasChecksum && last !== CHECKSUM + checksumOf(lines.slice(0, -1))) {
+    throw new CheckpointError(`${path}: its checksum is wrong`);
+  }
+  const entries = parse(text, path, /^(\S+) (\d+) (-?\d+)$/, ([topic, partition, offset]) => ({
+    topic: topic!,
+    partition: Number(partition),
+    offset: Number(offset),
+  }));
+  return hasChecksum ? entries.slice(0, -1) : entries;
+}
+
+function checksumOf(lines: readonly string[]): number {
+  return crc32c(Buffer.from(lines.join('\n')));
+}
+
+export function formatEpochs(entries: readonly EpochEntry[]): string {
+  return format(entries.map(({ epoch, startOffset }) => `${epoch} ${startOffset}`));
+}
+
+export function parseEpochs(text: string, path: string): EpochEntry[] {
+  return parse(text, path, /^(\d+) (\d+)$/, ([epoch, startOffset]) => ({
+    epoch: Number(epoch),
+    startOffset: Number(startOffset),
+  }));
+}
+
+function format(lines: readonly string[]): string {
+  return `${[VERSION, String(lines.length), ...lines].join('\n')}\n`;
+}
+
+/** Apache Kafka creates these files empty and writes them later. An empty file has no entries. */
+function parse<T>(text: string, path: string, pattern: RegExp, entry: (fields: string[]) => T): T[] {
+  if (text === '') return [];
+  const lines = text.trimEnd().split('\n');
+  if (lines[0]?.trim() !== VERSION) throw new CheckpointError(`${path}: version "${lines[0]}" in line 1; it must be 0`);
+  const count = Number(lines[1]);
+  const rest = lines.slice(2);
+  if (count !== rest.length) {
+    throw new CheckpointError(`${path}: line 2 says ${lines[1]} entries, ${rest.length} follow`);
+  }
+  return rest.map((line, index) => {
+    const match = pattern.exec(line.trimEnd());
+    if (match === null) throw new CheckpointError(`${path}: line ${index + 3} is no entry: "${line}"`);
+    return entry(match.slice(1));
+  });
+}

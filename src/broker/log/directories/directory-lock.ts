@@ -1,0 +1,72 @@
+/**
+ * Locks `.lock` in every directory that a broker writes to, so that no other broker, Apache Kafka's or Samsa's, uses
+ * them.
+ */
+import type { FileLock } from '../../../common/platform/files/file-lock.ts';
+import { LockHeldError } from '../../../common/platform/files/file-lock.ts';
+import { type FileSystem, isOfFileSystem } from '../../../common/platform/files/file-system.ts';
+import type { Logger } from '../../../common/platform/logging/logger.ts';
+
+export const LOCK_FILE = '.lock';
+
+/** Another broker uses the directory. */
+export class DirectoryInUseError extends Error {
+  override readonly name = 'DirectoryInUseError';
+  readonly code = 'DIRECTORY_IN_USE';
+}
+
+export interface LockedDirectories {
+  /** Directories that the disk does not allow to use, with the reason. */
+  readonly failed: ReadonlyMap<string, Error>;
+  release(): Promise<void>;
+}
+
+/**
+ * Creates missing directories and locks all, except for those whose disk fails. A `.lock` file of a stopped broker does
+ * not lock anything.
+ * @param directories absolute paths
+ * @returns rejects with a `DirectoryInUseError` that names the directory and the other process; nothing is locked then
+ */
+export async function lockDirectories(
+  directories: Iterable<string>,
+  fs: FileSystem,
+  logger: Logger,
+): Promise<LockedDirectories> {
+  const locks: FileLock[] = [];
+  const failed = new Map<string, Error>();
+  const release = async (): Promise<void> => {
+    for (const lock of locks.splice(0)) await lock.release();
+  };
+  for (const directory of new Set(directories)) {
+    try {
+      locks.push(await lockDirectory(directory, fs));
+      fs.startup.list(directory);
+    } catch (error) {
+      if (!isOfFileSystem(error)) {
+        await release();
+        throw error;
+      }
+      failed.set(directory, error);
+    }
+  }
+  const weakness = locks.find((lock) => lock.weakness !== undefined)?.weakness;
+  if (weakness !== undefined) {
+    logger.warn({ weakness }, 'the log dirs are not locked against other processes; start no second broker on them');
+  }
+  return { failed, release };
+}
+
+async function lockDirectory(directory: string, fs: FileSystem): Promise<FileLock> {
+  const path = `${directory}/${LOCK_FILE}`;
+  try {
+    await fs.makeDirectory(directory);
+    return await fs.lock(path);
+  } catch (error) {
+    if (!(error instanceof LockHeldError)) throw error;
+    const { holderPid } = error;
+    const holder = holderPid === undefined ? 'another broker' : `another broker (process ${holderPid})`;
+    throw new DirectoryInUseError(
+      `${directory} is in use by ${holder}, which has locked ${path}; stop it, or set other log.dirs`,
+    );
+  }
+}

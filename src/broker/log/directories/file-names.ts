@@ -1,0 +1,110 @@
+/** Kafka's names for the files and directories of logs. */
+import { KafkaError } from '../../../../protocol/errors.ts';
+
+export interface TopicPartition {
+  readonly topic: string;
+  readonly partition: number;
+}
+
+export type SegmentSuffix = '.log' | '.index' | '.timeindex' | '.txnindex' | '.snapshot';
+
+/**
+ * Follows the name of a segment file: `.cleaned` while compaction writes it, `.swap` when it is complete and will
+ * replace others, `.deleted` when it will be removed.
+ */
+export type TransientSuffix = '.cleaned' | '.swap' | '.deleted';
+
+/**
+ * Follows the name of a `.log` that keeps records for the operator: `.damaged` for bytes that were taken out of the log, `.cut`
+ * for records behind lost writes. A number follows if the name was taken. Apache Kafka ignores these files.
+ */
+export type KeptSuffix = '.damaged' | '.cut';
+
+export const LEADER_EPOCH_CHECKPOINT = 'leader-epoch-checkpoint';
+export const PARTITION_METADATA = 'partition.metadata';
+
+const OFFSET_DIGITS = 20;
+/** The maximum length of a directory's name. */
+export const LONGEST_NAME = 255;
+
+/** `00000000000000000042.log` */
+export function segmentFileName(baseOffset: number, suffix: SegmentSuffix): string {
+  return String(baseOffset).padStart(OFFSET_DIGITS, '0') + suffix;
+}
+
+/** The offset in the name of a file with this suffix; `undefined` for other files. */
+export function offsetOfFile(name: string, suffix: string): number | undefined {
+  if (name.length !== OFFSET_DIGITS + suffix.length || !name.endsWith(suffix)) return undefined;
+  const digits = name.slice(0, OFFSET_DIGITS);
+  return /^\d+$/.test(digits) ? Number(digits) : undefined;
+}
+
+/** The offset in the name of a file with kept records; `undefined` for other files. */
+export function offsetOfKept(name: string, suffix: KeptSuffix): number | undefined {
+  const counted = /^(.*?)(?:-\d+)?$/.exec(name)?.[1] ?? name;
+  return offsetOfFile(counted, `.log${suffix}`);
+}
+
+/** `orders-0` */
+export function logDirectoryName({ topic, partition }: TopicPartition): string {
+  return `${topic}-${partition}`;
+}
+
+/**
+ * The name of a directory that will be deleted: `orders-0.<32 hex digits>-delete`. The topic's name is shortened if the
+ * whole would be too long for file systems.
+ */
+export function removedDirectoryName(
+  { topic, partition }: TopicPartition,
+  uniqueId: string,
+  suffix: '-delete' | '-stray',
+): string {
+  const tail = `-${partition}.${uniqueId}${suffix}`;
+  return topic.slice(0, LONGEST_NAME - tail.length) + tail;
+}
+
+/** `orders-0.<32 hex digits>-future`: a copy that will replace the log. */
+export function futureDirectoryName(tp: TopicPartition, uniqueId: string): string {
+  return `${logDirectoryName(tp)}.${uniqueId}-future`;
+}
+
+export type DirectoryName =
+  | { readonly kind: 'log'; readonly topicPartition: TopicPartition }
+  | { readonly kind: 'future'; readonly topicPartition: TopicPartition }
+  | { readonly kind: 'delete' }
+  /** The topic's name may be shortened. */
+  | { readonly kind: 'stray'; readonly partition: number }
+  | undefined;
+
+/** Parses the name of a directory in a log dir; `undefined` if it is not a log. */
+export function parseDirectoryName(name: string): DirectoryName {
+  if (/-\d+\.[^.]+-delete$/.test(name)) return { kind: 'delete' };
+  const stray = /-(\d+)\.[^.]+-stray$/.exec(name);
+  if (stray !== null) return { kind: 'stray', partition: Number(stray[1]) };
+  const match = /^(.+)-(\d+)(\.[^.]+-future)?$/.exec(name);
+  if (match === null) return undefined;
+  const topicPartition = { topic: match[1]!, partition: Number(match[2]) };
+  return match[3] === undefined ? { kind: 'log', topicPartition } : { kind: 'future', topicPartition };
+}
+
+/** The metadata quorum manages this log, not the log manager. */
+export const METADATA_TOPIC = '__cluster_metadata';
+export const METADATA_PARTITION: TopicPartition = { topic: METADATA_TOPIC, partition: 0 };
+export const NO_TOPIC_ID = 'AAAAAAAAAAAAAAAAAAAAAA';
+
+/** The text of `partition.metadata`. */
+export function formatPartitionMetadata(topicId: string): string {
+  return `version: 0\ntopic_id: ${topicId}`;
+}
+
+/**
+ * The topic id in `partition.metadata`; `undefined` if the file is empty or contains zeros, as after a power failure.
+ */
+export function parsePartitionMetadata(text: string, path: string): string | undefined {
+  if (/^[\s\0]*$/.test(text)) return undefined;
+  const topicId = /^topic_id: *([A-Za-z0-9_-]{22})\s*$/m.exec(text)?.[1];
+  if (!/^version: *0\s*$/m.test(text) || topicId === undefined) {
+    throw new KafkaError('KAFKA_STORAGE_ERROR', `${path} is not a partition.metadata of version 0: ${text}`);
+  }
+  return topicId === NO_TOPIC_ID ? undefined : topicId;
+}

@@ -1,0 +1,65 @@
+/** Lists the logs in a log dir without opening them, for checks before anything is written. */
+import { KafkaError } from '../../../../protocol/errors.ts';
+import type { FileSystem } from '../../../common/platform/files/file-system.ts';
+import { CheckpointError, parseOffsets } from './checkpoint-file.ts';
+import { METADATA_TOPIC, PARTITION_METADATA, parseDirectoryName, parsePartitionMetadata } from './file-names.ts';
+import { HIGH_WATERMARKS, LOG_DIR_CHECKPOINTS } from './log-directory.ts';
+import { contentOf } from './log-files.ts';
+
+export interface FoundLog {
+  readonly directory: string;
+  /** Undefined if `partition.metadata` is missing or damaged. */
+  readonly topicId: string | undefined;
+}
+
+/** The logs of topics in a log dir, without copies, strays and deleted ones. */
+export function findLogs(fs: FileSystem, logDir: string): FoundLog[] {
+  return fs.startup.list(logDir).flatMap(({ name, isDirectory }) => {
+    const parsed = isDirectory ? parseDirectoryName(name) : undefined;
+    if (parsed?.kind !== 'log' || parsed.topicPartition.topic === METADATA_TOPIC) return [];
+    const directory = `${logDir}/${name}`;
+    const { isMissing, topicId } = topicIdIn(fs, directory);
+    // Another program's directory may have a similar name.
+    if (isMissing && contentOf(fs, directory) !== 'log') return [];
+    return [{ directory, topicId }];
+  });
+}
+
+export interface FoundTopicId {
+  /** Undefined if the file is missing, or contains none, for instance after a power failure. */
+  readonly topicId: string | undefined;
+  readonly isMissing: boolean;
+  readonly damage?: KafkaError;
+}
+
+/** Reads the `partition.metadata` of a log. */
+export function topicIdIn(fs: FileSystem, directory: string): FoundTopicId {
+  const path = `${directory}/${PARTITION_METADATA}`;
+  const text = fs.startup.readFile(path)?.toString();
+  if (text === undefined) return { topicId: undefined, isMissing: true };
+  try {
+    return { topicId: parsePartitionMetadata(text, path), isMissing: false };
+  } catch (damage) {
+    if (!(damage instanceof KafkaError)) throw damage;
+    return { topicId: /([A-Za-z0-9_-]{22})\s*$/.exec(text)?.[1], isMissing: false, damage };
+  }
+}
+
+/** The metadata offset up to which the logs had been updated when the directory was last written to. −1 if unknown. */
+export function metadataOffsetIn(fs: FileSystem, logDir: string): number {
+  const path = `${logDir}/${HIGH_WATERMARKS}`;
+  const text = fs.startup.readFile(path)?.toString() ?? '';
+  try {
+    const entries = parseOffsets(text, path);
+    return entries.find(({ topic, partition }) => topic === METADATA_TOPIC && partition === 0)?.offset ?? -1;
+  } catch (damage) {
+    // The log directory warns of it when it is opened.
+    if (!(damage instanceof CheckpointError)) throw damage;
+    return -1;
+  }
+}
+
+/** Whether a broker has used this log dir, even without topics. */
+export function wasUsed(fs: FileSystem, logDir: string): boolean {
+  return fs.startup.list(logDir).some(({ name }) => LOG_DIR_CHECKPOINTS.has(name)) || findLogs(fs, logDir).length > 0;
+}

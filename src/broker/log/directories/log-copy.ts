@@ -1,0 +1,95 @@
+/** Copies a log into another one, batch by batch, while it is written. */
+import { batches } from '../../../../protocol/records/batch.ts';
+import type { Log } from '../log.ts';
+
+const READ_BYTES = 1024 ** 2;
+/** When the copy lacks at most this much, the rest takes only a moment. */
+const NEAR_BYTES = 64 * 1024;
+
+export interface LogCopyOptions {
+  readonly from: Log;
+  readonly to: Log;
+  /** Waits until `bytes` more bytes may be copied. */
+  readonly throttle: (bytes: number) => Promise<void>;
+  readonly signal: AbortSignal;
+}
+
+export class LogCopy {
+  readonly #options: LogCopyOptions;
+  /** From the opening of the log on: a copy that is continued may have been made before a truncation. */
+  #truncations = 0;
+
+  constructor(options: LogCopyOptions) {
+    this.#options = options;
+  }
+
+  /** Resolves when the copy is close to the log's end. Rejects with the signal's reason or an error of the logs. */
+  async approach(): Promise<void> {
+    for (;;) {
+      if (this.#isOutdated) await this.#startAgain();
+      const bytes = await this.#copyNext();
+      await this.#options.throttle(bytes);
+      if (bytes <= NEAR_BYTES) return;
+    }
+  }
+
+  /**
+   * Copies the rest of a log to which nothing is appended meanwhile. Not throttled. Rejects with `CopyOutdated` instead of
+   * starting again, which takes long and can wait for the log's queue.
+   */
+  async finish(): Promise<void> {
+    do {
+      if (this.#isOutdated) throw new CopyOutdated();
+    } while ((await this.#copyNext()) > 0);
+  }
+
+  /** Returns the number of bytes; 0 at the end. */
+  async #copyNext(): Promise<number> {
+    const { from, to, signal } = this.#options;
+    signal.throwIfAborted();
+    if (to.logEndOffset >= from.logEndOffset) return 0;
+    const { records, sizeInBytes } = await from.read(to.logEndOffset, {
+      maxBytes: READ_BYTES,
+      minOneMessage: true,
+      isolation: 'logEnd',
+    });
+    if (sizeInBytes === 0) throw new Error(`${from.directory} has no batch at offset ${to.logEndOffset}`);
+    const joined = Buffer.concat(records);
+    await startAtFirstBatch(to, joined);
+    await to.appendAsFollower(joined);
+    return sizeInBytes;
+  }
+
+  /** Whether the log was truncated, or no longer has the next records. */
+  get #isOutdated(): boolean {
+    const { from, to } = this.#options;
+    return this.#truncations !== from.truncations || to.logEndOffset < from.localStartOffset;
+  }
+
+  async #startAgain(): Promise<void> {
+    const { from, to } = this.#options;
+    this.#truncations = from.truncations;
+    if (from.localStartOffset === from.logStartOffset) await to.truncateFullyAndStartAt(from.logStartOffset);
+    else {
+      to.updateConfig(from.config);
+      await to.tiered.startAt(await from.tiered.localStart());
+    }
+  }
+}
+
+/** The copy has to approach its log again. */
+export class CopyOutdated extends Error {
+  override readonly name = 'CopyOutdated';
+}
+
+/**
+ * After DeleteRecords, a log may start within a batch. An empty copy has to start with the whole batch then, because a
+ * segment cannot contain offsets below its own.
+ */
+export async function startAtFirstBatch(copy: Log, records: Buffer): Promise<void> {
+  if (copy.logStartOffset < copy.logEndOffset) return;
+  const [first] = batches(records);
+  if (first !== undefined && first.baseOffset < copy.logEndOffset && first.lastOffset >= copy.logEndOffset) {
+    await copy.truncateFullyAndStartAt(first.baseOffset);
+  }
+}

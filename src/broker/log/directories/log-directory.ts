@@ -1,0 +1,262 @@
+/** One of `log.dirs`: its checkpoints for all its logs, its marker of a clean stop, and its list of logs. */
+import { type FileSystem, replacedBy } from '../../../common/platform/files/file-system.ts';
+import type { Logger } from '../../../common/platform/logging/logger.ts';
+import { formatOffsets, type OffsetEntry, parseOffsets } from './checkpoint-file.ts';
+import { CLEAN_SHUTDOWN, formatCleanShutdown, parseCleanShutdown } from './clean-shutdown.ts';
+import { isSameSession } from './disk-session.ts';
+import { logDirectoryName, METADATA_TOPIC, parseDirectoryName, type TopicPartition } from './file-names.ts';
+
+const RECOVERY_POINTS = 'recovery-point-offset-checkpoint';
+export const HIGH_WATERMARKS = 'replication-offset-checkpoint';
+const LOG_STARTS = 'log-start-offset-checkpoint';
+const CLEANER_OFFSETS = 'cleaner-offset-checkpoint';
+const CHECKPOINTS = [RECOVERY_POINTS, HIGH_WATERMARKS, LOG_STARTS, CLEANER_OFFSETS] as const;
+type CheckpointName = (typeof CHECKPOINTS)[number];
+/** Files in the log dir that are always replaced atomically. */
+const REPLACED: ReadonlySet<string | undefined> = new Set([...CHECKPOINTS, CLEAN_SHUTDOWN, 'meta.properties']);
+/** A log dir contains some of these after a broker has used it. */
+export const LOG_DIR_CHECKPOINTS: ReadonlySet<string> = new Set(CHECKPOINTS);
+
+/** A copy of a log from another dir. */
+export interface FutureDirectory {
+  readonly topicPartition: TopicPartition;
+  readonly directory: string;
+}
+
+export interface StrayDirectory {
+  readonly partition: number;
+  readonly directory: string;
+}
+
+interface Edit {
+  /** By the names of the logs' directories; `undefined` removes an entry. */
+  readonly entries: Map<string, OffsetEntry | undefined>;
+  readonly written: Promise<void>;
+}
+
+export class LogDirectory {
+  readonly path: string;
+  readonly id: string | undefined;
+  readonly #fs: FileSystem;
+  readonly #logger: Logger;
+  readonly #lastWritten = new Map<string, string>();
+  #wasCleanlyClosed = false;
+  #previousBrokerEpoch = -1;
+  #keptWrites = false;
+  /** The content of each checkpoint, including writes in progress, by the names of the logs' directories. */
+  readonly #checkpoints = new Map<CheckpointName, ReadonlyMap<string, OffsetEntry>>();
+  /** The latest write of each checkpoint. The next one waits for it. If it failed, the disk may differ from `#checkpoints`. */
+  readonly #writes = new Map<CheckpointName, Promise<void>>();
+  /** Changes of single entries that wait for their write. */
+  readonly #edits = new Map<CheckpointName, Edit>();
+  /** Filled by `open`. */
+  readonly futures: FutureDirectory[] = [];
+  /** Logs that an earlier start set aside. `open` finds them. */
+  readonly strays: StrayDirectory[] = [];
+  isOffline = false;
+  logCount = 0;
+
+  /** @param id from `meta.properties` */
+  constructor(path: string, id: string | undefined, fs: FileSystem, logger: Logger) {
+    this.path = path;
+    this.id = id;
+    this.#fs = fs;
+    this.#logger = logger;
+  }
+
+  get wasCleanlyClosed(): boolean {
+    return this.#wasCleanlyClosed;
+  }
+
+  /** Whether everything is there that was ever written to the dir. */
+  get keptWrites(): boolean {
+    return this.#keptWrites;
+  }
+
+  /** The epoch of the broker that stopped cleanly; −1 if there is none. */
+  get previousBrokerEpoch(): number {
+    return this.#previousBrokerEpoch;
+  }
+
+  recoveryPoint(tp: TopicPartition): number {
+    return this.#offset(RECOVERY_POINTS, tp) ?? 0;
+  }
+
+  highWatermark(tp: TopicPartition): number | undefined {
+    return this.#offset(HIGH_WATERMARKS, tp);
+  }
+
+  logStart(tp: TopicPartition): number {
+    return this.#offset(LOG_STARTS, tp) ?? 0;
+  }
+
+  /** How far the log was compacted; `undefined` if it never was. */
+  cleanerOffset(tp: TopicPartition): number | undefined {
+    return this.#offset(CLEANER_OFFSETS, tp);
+  }
+
+  #offset(checkpoint: CheckpointName, tp: TopicPartition): number | undefined {
+    return this.#checkpoints.get(checkpoint)?.get(logDirectoryName(tp))?.offset;
+  }
+
+  /** Stores how far the log was compacted. */
+  setCleanerOffset(tp: TopicPartition, offset: number): Promise<void> {
+    return this.#setOffset(CLEANER_OFFSETS, tp, offset);
+  }
+
+  /** Stores a log's start at once, because the log comes from another dir or is truncated below its start. */
+  setLogStart(tp: TopicPartition, offset: number): Promise<void> {
+    return this.#setOffset(LOG_STARTS, tp, offset);
+  }
+
+  #setOffset(checkpoint: CheckpointName, { topic, partition }: TopicPartition, offset: number): Promise<void> {
+    return this.#edit(checkpoint, [[logDirectoryName({ topic, partition }), { topic, partition, offset }]]);
+  }
+
+  /**
+   * Removes deleted logs from the checkpoints. Otherwise, after a crash, new logs with the same names would get the old
+   * log starts or recovery points.
+   */
+  async forget(partitions: readonly TopicPartition[]): Promise<void> {
+    if (this.isOffline) return;
+    const names = partitions.map(logDirectoryName);
+    const edits = CHECKPOINTS.map((checkpoint) => {
+      const written = this.#checkpoints.get(checkpoint);
+      const known = names.filter((name) => written?.has(name) === true);
+      return known.length === 0
+        ? undefined
+        : this.#edit(
+            checkpoint,
+            known.map((name) => [name, undefined]),
+          );
+    });
+    await Promise.all(edits);
+  }
+
+  /**
+   * Reads the checkpoints and the marker of a clean stop, and removes the marker. Returns the logs, and directories
+   * whose deletion was interrupted.
+   */
+  async open(): Promise<{ logs: TopicPartition[]; leftovers: string[] }> {
+    await this.#fs.makeDirectory(this.path);
+    const entries = this.#fs.startup.list(this.path);
+    this.#keptWrites = isSameSession(this.#fs, this.path);
+    for (const checkpoint of CHECKPOINTS) this.#checkpoints.set(checkpoint, this.#readOffsets(checkpoint));
+    const marker = this.#fs.startup.readFile(`${this.path}/${CLEAN_SHUTDOWN}`);
+    if (marker !== null) {
+      this.#wasCleanlyClosed = true;
+      this.#previousBrokerEpoch = parseCleanShutdown(marker.toString());
+      await this.#fs.remove(`${this.path}/${CLEAN_SHUTDOWN}`);
+      await this.#fs.syncDirectory(this.path);
+    }
+    const logs: TopicPartition[] = [];
+    const leftovers: string[] = [];
+    for (const { name, isDirectory } of entries) {
+      if (!isDirectory) {
+        // Left by a crash.
+        if (REPLACED.has(replacedBy(name))) await this.#fs.remove(`${this.path}/${name}`);
+        continue;
+      }
+      // Exists in the root of every ext4 file system.
+      if (name === 'lost+found') continue;
+      const parsed = parseDirectoryName(name);
+      if (parsed === undefined) {
+        this.#logger.warn({ directory: `${this.path}/${name}` }, 'ignored a directory that is not a log');
+      } else if (parsed.kind === 'log') {
+        if (parsed.topicPartition.topic !== METADATA_TOPIC) logs.push(parsed.topicPartition);
+      } else if (parsed.kind === 'delete') {
+        leftovers.push(`${this.path}/${name}`);
+      } else if (parsed.kind === 'stray') {
+        this.strays.push({ partition: parsed.partition, directory: `${this.path}/${name}` });
+      } else {
+        this.futures.push({ topicPartition: parsed.topicPartition, directory: `${this.path}/${name}` });
+      }
+    }
+    // The metadata relies on every log that was found. After a crash the directory entry may exist in memory only.
+    if (marker === null && logs.length > 0) await this.#fs.syncDirectory(this.path);
+    return { logs, leftovers };
+  }
+
+  /** @param entries returns the values for all logs in the dir; called when the write begins */
+  writeHighWatermarks(entries: () => readonly OffsetEntry[]): Promise<void> {
+    return this.#write(HIGH_WATERMARKS, entries);
+  }
+
+  writeRecoveryPoints(entries: () => readonly OffsetEntry[]): Promise<void> {
+    return this.#write(RECOVERY_POINTS, entries);
+  }
+
+  writeLogStarts(entries: () => readonly OffsetEntry[]): Promise<void> {
+    return this.#write(LOG_STARTS, entries);
+  }
+
+  /**
+   * Call it before writing to a log that was truncated below its stored recovery point, which would be wrong for the
+   * new records. A single write covers all logs that were truncated by then.
+   */
+  async lowerRecoveryPoint(tp: TopicPartition, offset: number, entries: () => readonly OffsetEntry[]): Promise<void> {
+    await this.#writes.get(RECOVERY_POINTS);
+    if (this.recoveryPoint(tp) > offset) await this.writeRecoveryPoints(entries);
+  }
+
+  /** For a truncation. After a crash, a higher stored start would hide the records that were appended since. */
+  async lowerLogStart(tp: TopicPartition, offset: number): Promise<void> {
+    await this.#writes.get(LOG_STARTS);
+    if (this.logStart(tp) > offset) await this.setLogStart(tp, offset);
+  }
+
+  /** Marks the dir as complete, so that the next start does not scan it. */
+  async markCleanlyClosed(brokerEpoch: number): Promise<void> {
+    await this.#fs.replaceFile(`${this.path}/${CLEAN_SHUTDOWN}`, formatCleanShutdown(brokerEpoch));
+  }
+
+  /** Changes entries of a checkpoint. Changes that wait for an earlier write share the next one. */
+  #edit(checkpoint: CheckpointName, changes: Iterable<[string, OffsetEntry | undefined]>): Promise<void> {
+    let edit = this.#edits.get(checkpoint);
+    if (edit === undefined) {
+      const entries = new Map<string, OffsetEntry | undefined>();
+      const written = this.#write(checkpoint, () => {
+        this.#edits.delete(checkpoint);
+        const all = new Map([...(this.#checkpoints.get(checkpoint) ?? []), ...entries]);
+        return [...all.values()].filter((entry) => entry !== undefined);
+      });
+      edit = { entries, written };
+      this.#edits.set(checkpoint, edit);
+    }
+    for (const [name, entry] of changes) edit.entries.set(name, entry);
+    return edit.written;
+  }
+
+  /** Writes a file. Writes of the same file run one after another, each with the values at its beginning. */
+  #write(checkpoint: CheckpointName, entries: () => readonly OffsetEntry[]): Promise<void> {
+    const write = async (): Promise<void> => {
+      const current = byName(entries());
+      this.#checkpoints.set(checkpoint, current);
+      const text = formatOffsets([...current.values()]);
+      if (this.#lastWritten.get(checkpoint) === text) return;
+      this.#lastWritten.delete(checkpoint);
+      await this.#fs.replaceFile(`${this.path}/${checkpoint}`, text);
+      this.#lastWritten.set(checkpoint, text);
+    };
+    const written = (this.#writes.get(checkpoint) ?? Promise.resolve()).then(write, write);
+    this.#writes.set(checkpoint, written);
+    return written;
+  }
+
+  /** An unreadable checkpoint costs time or makes deleted records visible again, but never loses records. */
+  #readOffsets(checkpoint: CheckpointName): ReadonlyMap<string, OffsetEntry> {
+    const path = `${this.path}/${checkpoint}`;
+    const bytes = this.#fs.startup.readFile(path);
+    if (bytes === null) return new Map();
+    try {
+      return byName(parseOffsets(bytes.toString(), path));
+    } catch (error) {
+      this.#logger.warn({ err: error }, 'a checkpoint is unreadable; its offsets are taken as 0');
+      return new Map();
+    }
+  }
+}
+
+function byName(entries: readonly OffsetEntry[]): ReadonlyMap<string, OffsetEntry> {
+  return new Map(entries.map((entry) => [logDirectoryName(entry), entry]));
+}

@@ -1,0 +1,232 @@
+/**
+ * Processes the directories in log dirs at a start: loads logs, sets strays aside, removes deleted ones, and continues
+ * or completes moves between dirs, according to the metadata.
+ */
+import { KafkaError } from '../../../../protocol/errors.ts';
+import type { BackgroundTasks } from '../../../common/async/background-tasks.ts';
+import { type FileSystem, isOfFileSystem } from '../../../common/platform/files/file-system.ts';
+import type { Logger } from '../../../common/platform/logging/logger.ts';
+import { inParallel } from '../in-parallel.ts';
+import type { Log } from '../log.ts';
+import { type HeldLog, type LogOpener, pathOf } from '../log-opener.ts';
+import { recordSession } from './disk-session.ts';
+import {
+  formatPartitionMetadata,
+  logDirectoryName,
+  NO_TOPIC_ID,
+  PARTITION_METADATA,
+  type TopicPartition,
+} from './file-names.ts';
+import { topicIdIn } from './found-logs.ts';
+import type { FutureLogs } from './future-logs.ts';
+import type { LogDirectories } from './log-directories.ts';
+import type { FutureDirectory, LogDirectory, StrayDirectory } from './log-directory.ts';
+import { contentOf, removeLogFiles } from './log-files.ts';
+import type { LogManagerOptions } from './log-manager-options.ts';
+import type { LogRemover } from './log-remover.ts';
+
+export interface LogDiscoveryOptions extends Pick<LogManagerOptions, 'topicName' | 'topicId' | 'assignedDirectory'> {
+  readonly directories: LogDirectories;
+  /** Logs by name. The result is stored here. */
+  readonly logs: Map<string, HeldLog>;
+  /** Logs that cannot be loaded, by name, with the reason. Their files are left as they are. */
+  readonly unreadable: Map<string, KafkaError>;
+  readonly futures: FutureLogs;
+  readonly opener: LogOpener;
+  readonly remover: LogRemover;
+  readonly tasks: BackgroundTasks;
+  readonly fs: FileSystem;
+  readonly logger: Logger;
+  /** How many logs are recovered at the same time after a crash. */
+  readonly parallelism: number;
+}
+
+export class LogDiscovery {
+  readonly #options: LogDiscoveryOptions;
+
+  constructor(options: LogDiscoveryOptions) {
+    this.#options = options;
+  }
+
+  async run(): Promise<void> {
+    const { directories, fs, logs } = this.#options;
+    await directories.forEachOnline((home) => this.#loadHome(home));
+    await directories.forEachOnline(async (home) => {
+      for (const each of home.strays) await this.#loadStray(home, each);
+    });
+    for (const { home } of logs.values()) home.logCount++;
+    // The original log may be in any dir, so handle copies after all logs are loaded.
+    await directories.forEachOnline(async (home) => {
+      for (const each of home.futures) await this.#loadFuture(home, each);
+    });
+    await directories.forEachOnline((home) => recordSession(fs, home.path));
+  }
+
+  async #loadHome(home: LogDirectory): Promise<void> {
+    const { tasks, fs, logger, parallelism } = this.#options;
+    const { logs, leftovers } = await home.open();
+    for (const directory of leftovers)
+      tasks.start('removing a deleted log', () => removeLogFiles(fs, directory, logger));
+    await inParallel(logs, home.wasCleanlyClosed ? 1 : parallelism, (tp) => this.#loadOne(tp, home));
+  }
+
+  async #loadOne(topicPartition: TopicPartition, home: LogDirectory): Promise<void> {
+    const { logs, opener, logger } = this.#options;
+    const name = logDirectoryName(topicPartition);
+    const directory = pathOf(topicPartition, home);
+    const topicId = await this.#topicIdIn(directory, topicPartition);
+    if (topicId === NO_TOPIC_ID && this.#isForeign(directory, topicPartition)) {
+      logger.warn({ directory }, 'ignored a directory that is not a log');
+      return;
+    }
+    const log = await opener.open({ topicPartition, topicId, home }, false).catch((error: unknown) => {
+      if (isOfFileSystem(error)) throw error;
+      this.#leaveUnread(topicPartition, home, error);
+    });
+    if (log === undefined) return;
+    const held = { log, home };
+    if (this.#isStray(topicId)) {
+      await this.#setAside(held, 'the metadata does not know the topic of a log');
+      return;
+    }
+    const other = logs.get(name);
+    logs.set(name, other === undefined ? held : await this.#settleDuplicate(other, held));
+  }
+
+  /** Another program's directory may have the name of a log. An empty one is a new log only if its topic exists. */
+  #isForeign(directory: string, { topic }: TopicPartition): boolean {
+    const { fs, topicId } = this.#options;
+    const content = contentOf(fs, directory);
+    return content === 'foreign' || (content === 'empty' && topicId !== undefined && topicId(topic) === undefined);
+  }
+
+  /** The damage of one log must not keep the others from being served. */
+  #leaveUnread(topicPartition: TopicPartition, home: LogDirectory, cause: unknown): void {
+    const { unreadable, logger } = this.#options;
+    const directory = pathOf(topicPartition, home);
+    const reason = cause instanceof Error ? cause.message : String(cause);
+    const message =
+      `the log in ${directory} cannot be read: ${reason}. Its files are left as they are; samsa dump-log ${directory} shows ` +
+      'what is wrong. Restore the directory, or move it away and restart, so that it is copied from another replica';
+    unreadable.set(logDirectoryName(topicPartition), new KafkaError('KAFKA_STORAGE_ERROR', message, { cause }));
+    logger.error({ err: cause, directory }, message);
+  }
+
+  /**
+   * Serves a log that an earlier start set aside, because the metadata has it in this directory after all. That start
+   * saw an older copy of the metadata.
+   */
+  async #loadStray(home: LogDirectory, { partition, directory }: StrayDirectory): Promise<void> {
+    const { logs, fs, logger, topicName, assignedDirectory } = this.#options;
+    const topicId = await this.#topicIdIn(directory);
+    const topicPartition = { topic: topicName?.(topicId) ?? '', partition };
+    const log = logDirectoryName(topicPartition);
+    if (!logs.has(log) && home.id !== undefined && assignedDirectory?.(topicId, topicPartition) === home.id) {
+      await fs.rename(directory, pathOf(topicPartition, home));
+      await fs.syncDirectory(home.path);
+      logger.info({ log, directory }, 'a log that was set aside is used again');
+      await this.#loadOne(topicPartition, home);
+      return;
+    }
+    logger.warn(
+      { directory },
+      'a log was set aside and is not used; see "Logs set aside" in docs/troubleshooting.md before you delete it',
+    );
+  }
+
+  /** After a power failure a new log may have no id. Then it is kept by its name, and `getOrCreate` assigns the id. */
+  #isStray(topicId: string): boolean {
+    const { topicName } = this.#options;
+    return topicId !== NO_TOPIC_ID && topicName !== undefined && topicName(topicId) === undefined;
+  }
+
+  async #setAside(held: HeldLog, why: string): Promise<void> {
+    const { remover, logger } = this.#options;
+    const log = logDirectoryName(held.log.topicPartition);
+    const directory = await remover.setAside(held);
+    logger.warn({ log, directory }, `${why}: it is set aside with all its records`);
+  }
+
+  /**
+   * Of two logs for the same partition, the one that the metadata names is used, unless the other one continues it. A
+   * crash in the last steps of a move leaves two equal logs. Other duplicates come from a directory that was missing
+   * for a time, or from an older copy of one. None of their records are removed.
+   */
+  async #settleDuplicate(loaded: HeldLog, found: HeldLog): Promise<HeldLog> {
+    const { remover, assignedDirectory } = this.#options;
+    const { topicPartition, topicId } = found.log;
+    const assigned = assignedDirectory?.(topicId, topicPartition);
+    const isOneTopic = loaded.log.topicId === topicId && assigned !== undefined;
+    if (!isOneTopic || (assigned !== loaded.home.id && assigned !== found.home.id)) {
+      await found.log.abandon();
+      throw new KafkaError(
+        'KAFKA_STORAGE_ERROR',
+        `${loaded.log.directory} and ${found.log.directory} are both the log of ${logDirectoryName(topicPartition)}; move one ` +
+          'of them out of the log dirs, and keep it until you know that the other one has all records',
+      );
+    }
+    const [named, other] = assigned === found.home.id ? [found, loaded] : [loaded, found];
+    // An empty log or an older copy must not hide the additional records of the other one.
+    const isBehind =
+      other.log.logEndOffset > named.log.logEndOffset &&
+      !holdsAllOf(named.log, other.log) &&
+      holdsAllOf(other.log, named.log);
+    const [right, spare] = isBehind ? [other, named] : [named, other];
+    if (holdsAllOf(right.log, spare.log)) {
+      await remover.remove(spare);
+      await spare.home.forget([topicPartition]);
+    } else
+      await this.#setAside(spare, `${right.log.directory} is served, and another log of the partition is not the same`);
+    return right;
+  }
+
+  async #loadFuture(home: LogDirectory, { topicPartition, directory }: FutureDirectory): Promise<void> {
+    const { assignedDirectory, futures, tasks, fs, logger } = this.#options;
+    const topicId = await this.#topicIdIn(directory, topicPartition);
+    if (topicId === NO_TOPIC_ID || this.#isStray(topicId)) {
+      tasks.start('removing the copy of a deleted log', () => removeLogFiles(fs, directory, logger));
+      return;
+    }
+    const assigned = assignedDirectory?.(topicId, topicPartition);
+    try {
+      await futures.adopt({ topicPartition, topicId, home, directory }, assigned !== undefined && assigned === home.id);
+    } catch (error) {
+      if (!home.isOffline) throw error;
+      // The broker starts without the dir that has failed.
+      await futures.end(topicPartition);
+    }
+  }
+
+  /**
+   * Writes a damaged `partition.metadata` again. A damaged digit makes the id that of no topic, so an id that differs in
+   * a single digit from that of the topic with this name counts as damaged.
+   */
+  async #topicIdIn(directory: string, topicPartition?: TopicPartition): Promise<string> {
+    const { fs, topicId: idOf, logger } = this.#options;
+    const { topicId, damage } = topicIdIn(fs, directory);
+    const named = topicPartition === undefined ? undefined : idOf?.(topicPartition.topic);
+    const isWrong = topicId === undefined ? damage !== undefined : isMisspelt(topicId, named);
+    if (!isWrong && damage === undefined) return topicId ?? NO_TOPIC_ID;
+    const right = isWrong ? named : topicId;
+    if (right === undefined) return NO_TOPIC_ID;
+    const path = `${directory}/${PARTITION_METADATA}`;
+    await fs.replaceFile(path, formatPartitionMetadata(right));
+    logger.warn({ path, topicId: right }, 'a damaged partition.metadata was written again');
+    return right;
+  }
+}
+
+/**
+ * Whether `log` has every record of `other`: `log` reaches at least as far in the leader epoch in which `other` ends.
+ */
+function holdsAllOf(log: Log, other: Log): boolean {
+  if (other.logEndOffset === other.logStartOffset) return true;
+  const epoch = other.latestEpoch();
+  const end = epoch === undefined ? null : log.endOffsetForEpoch(epoch);
+  return end !== null && end.leaderEpoch === epoch && end.endOffset >= other.logEndOffset;
+}
+
+/** Whether the ids differ in exactly one digit. Random ids of two topics never do. */
+function isMisspelt(topicId: string, known: string | undefined): boolean {
+  return known !== undefined && [...topicId].filter((digit, at) => digit !== known[at]).length === 1;
+}

@@ -1,0 +1,411 @@
+/**
+ * Manages all logs of a broker in all log dirs: loads, creates and deletes them, writes the checkpoints, and runs
+ * periodic tasks. Kafka's `LogManager`.
+ */
+
+import { KafkaError } from '../../../../protocol/errors.ts';
+import { BackgroundTasks } from '../../../common/async/background-tasks.ts';
+import type { Clock } from '../../../common/platform/clock.ts';
+import type { DiskSpace, FileSystem } from '../../../common/platform/files/file-system.ts';
+import type { Logger } from '../../../common/platform/logging/logger.ts';
+import { systemRandom } from '../../../common/platform/random.ts';
+import { InlineExecutor } from '../../../common/platform/workers/executor.ts';
+import { defaultCleanerConfig, LogCleaner } from '../compaction/log-cleaner.ts';
+import type { Log } from '../log.ts';
+import { type HeldLog, LogOpener, logStarts, pathOf, recoveryPoints } from '../log-opener.ts';
+import { closeLogs } from './close-logs.ts';
+import { logDirectoryName, METADATA_PARTITION, NO_TOPIC_ID, type TopicPartition } from './file-names.ts';
+import { FutureLogs } from './future-logs.ts';
+import { LogDirectories } from './log-directories.ts';
+import type { LogDirectory } from './log-directory.ts';
+import { LogDiscovery } from './log-discovery.ts';
+import { defaultIntervals, type LogManagerOptions } from './log-manager-options.ts';
+import { LogRemover } from './log-remover.ts';
+import { NameQueue } from './name-queue.ts';
+
+export type { LogManagerOptions } from './log-manager-options.ts';
+
+export interface DescribedDirectory {
+  readonly path: string;
+  /** Null if the dir is offline. */
+  readonly space: DiskSpace | null;
+  readonly isCordoned: boolean;
+  readonly logs: readonly Log[];
+  /** Copies from other dirs that are in progress. */
+  readonly futures: readonly Log[];
+}
+
+const DEFAULT_PARALLELISM = 4;
+/** The thread pool does four operations on files at a time. Others must not wait behind thousands of these. */
+const DELETED_AT_A_TIME = 8;
+const FIRST_CHECK_DELAY_MS = 30_000;
+const TRIM_INTERVAL_MS = 10_000;
+
+export class LogManager {
+  /** Copies of logs that are being moved to another dir. */
+  readonly futures: FutureLogs;
+  readonly #options: LogManagerOptions;
+  readonly #fs: FileSystem;
+  readonly #clock: Clock;
+  readonly #logger: Logger;
+  readonly #directories: LogDirectories;
+  readonly #logs = new Map<string, HeldLog>();
+  readonly #unreadable = new Map<string, KafkaError>();
+  readonly #changes = new NameQueue();
+  readonly #opener: LogOpener;
+  readonly #remover: LogRemover;
+  readonly #tasks: BackgroundTasks;
+  readonly #cleaner: LogCleaner | undefined;
+  #metadataOffset: number | undefined;
+  #isClosed = false;
+
+  /** Loads all logs. Nothing is scanned after a clean stop. */
+  static async open(options: LogManagerOptions): Promise<LogManager> {
+    const manager = new LogManager(options);
+    await manager.#load();
+    manager.#startTimers();
+    manager.#cleaner?.start();
+    return manager;
+  }
+
+  private constructor(options: LogManagerOptions) {
+    const { fs, clock, logger, random = systemRandom, executor = new InlineExecutor({ clock }) } = options;
+    this.#options = options;
+    this.#fs = fs;
+    this.#clock = clock;
+    this.#logger = logger;
+    this.#directories = new LogDirectories({
+      ...options,
+      onFailure: (home, error) => {
+        for (const log of this.#logsIn(home)) log.takeOffline();
+        options.onDirectoryFailure?.(home.path, error);
+      },
+    });
+    this.#tasks = new BackgroundTasks(clock, logger);
+    const uniqueId = (): string => random.bytes(16).toString('hex');
+    this.#remover = new LogRemover({ fs, clock, logger, tasks: this.#tasks, uniqueId });
+    this.#opener = new LogOpener({
+      ...options,
+      random,
+      executor,
+      logsIn: (home) => this.#logsIn(home),
+      onStorageFailure: (home, error) => this.#directories.takeOffline(home, error),
+    });
+    this.futures = new FutureLogs({
+      directories: this.#directories,
+      fs,
+      logger,
+      uniqueId,
+      opener: this.#opener,
+      remover: this.#remover,
+      current: (tp) => this.#logs.get(logDirectoryName(tp)),
+      serve: (held) => void this.#logs.set(logDirectoryName(held.log.topicPartition), held),
+    });
+    const { cleaner = () => defaultCleanerConfig } = options;
+    if (cleaner !== null) {
+      this.#cleaner = new LogCleaner({
+        clock,
+        executor,
+        logger,
+        config: cleaner,
+        logs: () => this.#cleanable(),
+      });
+    }
+  }
+
+  get(tp: TopicPartition): Log | undefined {
+    return this.#logs.get(logDirectoryName(tp))?.log;
+  }
+
+  /** Whether the partition has a log here that is too damaged to be loaded. */
+  isUnreadable(tp: TopicPartition): boolean {
+    return this.#unreadable.has(logDirectoryName(tp));
+  }
+
+  /** Whether a log has less than an earlier process of this broker has told others, because of damage. */
+  get haveLostRecords(): boolean {
+    return this.#unreadable.size > 0 || [...this.all()].some((log) => log.hasLostRecords);
+  }
+
+  *all(): Generator<Log> {
+    for (const { log } of this.#logs.values()) yield log;
+  }
+
+  /** The number of open files that `maxOpenFiles` limits. */
+  get openFiles(): number {
+    return this.#opener.openFiles;
+  }
+
+  /** The log dirs and whether each is usable. */
+  directories(): Pick<LogDirectory, 'path' | 'id' | 'isOffline' | 'wasCleanlyClosed'>[] {
+    return this.#directories.all.map(({ path, id, isOffline, wasCleanlyClosed }) => ({
+      path,
+      id,
+      isOffline,
+      wasCleanlyClosed,
+    }));
+  }
+
+  /** The id of the dir that contains the log. */
+  directoryId(tp: TopicPartition): string | undefined {
+    return this.#logs.get(logDirectoryName(tp))?.home.id;
+  }
+
+  /** The data for DescribeLogDirs: each dir with its logs and their sizes. A dir is offline if its disk fails here. */
+  describeDirectories(): Promise<DescribedDirectory[]> {
+    return Promise.all(
+      this.#directories.all.map(async (home) => {
+        const { path } = home;
+        const inside = (all: Iterable<HeldLog>): Log[] =>
+          [...all].filter((held) => held.home === home).map(({ log }) => log);
+        const isCordoned = this.#directories.isCordoned(path);
+        const offline = { path, isCordoned, space: null, logs: [], futures: [] };
+        if (home.isOffline) return offline;
+        try {
+          const space = await this.#fs.space(path);
+          return { path, isCordoned, space, logs: inside(this.#logs.values()), futures: inside(this.futures.all()) };
+        } catch (err) {
+          this.#logger.warn({ err, directory: path }, 'the log dir cannot be described');
+          return offline;
+        }
+      }),
+    );
+  }
+
+  /** The epoch of the broker that stopped cleanly here; −1 if any dir has none, for instance after a crash. */
+  get previousBrokerEpoch(): number {
+    return Math.min(...this.#directories.all.map(({ previousBrokerEpoch }) => previousBrokerEpoch));
+  }
+
+  /**
+   * @param directoryId the preferred dir; default: any
+   * @returns rejects with INCONSISTENT_TOPIC_ID if there is a log of another topic, and with KAFKA_STORAGE_ERROR
+   */
+  getOrCreate(tp: TopicPartition, topicId: string, directoryId?: string): Promise<Log> {
+    const name = logDirectoryName(tp);
+    return this.#changes.run(name, async () => {
+      const damage = this.#unreadable.get(name);
+      if (damage !== undefined) throw damage;
+      const held = this.#logs.get(name);
+      if (held === undefined) return this.#create(tp, topicId, directoryId);
+      const { log } = held;
+      if (log.topicId === NO_TOPIC_ID) await log.assignTopicId(topicId);
+      if (log.topicId !== topicId) {
+        throw new KafkaError(
+          'INCONSISTENT_TOPIC_ID',
+          `the log ${log.directory} is of topic id ${log.topicId}, not ${topicId}`,
+        );
+      }
+      return log;
+    });
+  }
+
+  /** If creating the log fails, takes the dir offline and tries the next one. */
+  async #create(tp: TopicPartition, topicId: string, directoryId?: string): Promise<Log> {
+    const home = this.#isClosed ? undefined : this.#directories.forNewLog(tp, directoryId);
+    if (home === undefined) {
+      throw new KafkaError(
+        'KAFKA_STORAGE_ERROR',
+        `there is no log dir for ${logDirectoryName(tp)}: all are offline or closed`,
+      );
+    }
+    home.logCount++;
+    const location = { topicPartition: tp, topicId, home };
+    await this.#opener.checkVacant(tp, home).catch((refusal: unknown) => {
+      home.logCount--;
+      throw refusal;
+    });
+    try {
+      await this.#opener.make(location);
+    } catch (cause) {
+      home.logCount--;
+      const message = `cannot make ${pathOf(tp, home)}`;
+      this.#directories.takeOffline(home, new KafkaError('KAFKA_STORAGE_ERROR', message, { cause }));
+      return this.#create(tp, topicId);
+    }
+    const log = await this.#opener.open(location, true);
+    this.#logs.set(logDirectoryName(tp), { log, home });
+    return log;
+  }
+
+  /**
+   * Deletes logs: renames their directories and removes them after `file.delete.delay.ms`. Nobody has to wait for this:
+   * new logs with the same names do, and `close`. Ignores names without a log, and does not reject if a disk fails.
+   */
+  delete(partitions: readonly TopicPartition[]): Promise<void> {
+    const deleted = this.#delete(partitions);
+    this.#tasks.start('deleting logs', () => deleted);
+    return deleted;
+  }
+
+  async #delete(partitions: readonly TopicPartition[]): Promise<void> {
+    await this.#changes.runAll(partitions.map(logDirectoryName), DELETED_AT_A_TIME, async (name) => {
+      const held = this.#take(name);
+      if (held === undefined) return;
+      await this.futures.end(held.log.topicPartition);
+      await this.#remover.remove(held);
+    });
+    // One write of each checkpoint for all of them. A log may have been created again meanwhile.
+    await this.#directories.forEachOnline((home) => home.forget(partitions.filter((tp) => this.get(tp) === undefined)));
+  }
+
+  /** Keeps the log as `-stray`, where no broker uses it. */
+  setAside(tp: TopicPartition): Promise<void> {
+    const name = logDirectoryName(tp);
+    return this.#changes.run(name, async () => {
+      const held = this.#take(name);
+      if (held === undefined) return;
+      await this.futures.end(tp);
+      if (held.home.isOffline) await held.log.abandon();
+      else await this.#remover.setAside(held);
+    });
+  }
+
+  #take(name: string): HeldLog | undefined {
+    const held = this.#logs.get(name);
+    if (held === undefined) return undefined;
+    this.#logs.delete(name);
+    held.home.logCount--;
+    return held;
+  }
+
+  /** Writes the recovery points and log starts of all dirs. */
+  async checkpointOffsets(): Promise<void> {
+    await this.#directories.forEachOnline(async (home) => {
+      await home.writeRecoveryPoints(() => recoveryPoints(this.#logsIn(home)));
+      await home.writeLogStarts(() => logStarts(this.#logsIn(home)));
+    });
+  }
+
+  /** There is now a log for each partition that the metadata at this offset has here. Others may still be deleted. */
+  followedMetadata(offset: number): void {
+    this.#metadataOffset = offset;
+  }
+
+  /**
+   * Writes the high watermarks of all directories, and that of the metadata. With it, a later start recognises a
+   * metadata log that is older than these logs.
+   */
+  async checkpointHighWatermarks(): Promise<void> {
+    await this.#directories.forEachOnline((home) =>
+      home.writeHighWatermarks(() => {
+        const offset = this.#metadataOffset ?? home.highWatermark(METADATA_PARTITION);
+        const metadata = offset === undefined ? [] : [{ ...METADATA_PARTITION, offset }];
+        return [
+          ...metadata,
+          ...this.#logsIn(home).map((log) => ({ ...log.topicPartition, offset: log.highWatermark })),
+        ];
+      }),
+    );
+  }
+
+  /** Applies retention to logs that are not compacted. Returns the number of deleted segments. */
+  async cleanup(): Promise<number> {
+    let count = 0;
+    await this.#forEachOpen(async (log) => {
+      if (!log.config.cleanupPolicy.has('compact')) count += await log.deleteOldSegments();
+    });
+    return count;
+  }
+
+  /**
+   * Compacts the dirtiest log if it is dirty enough, and returns whether it did. Also applies retention to compacted
+   * logs.
+   */
+  async compact(): Promise<boolean> {
+    return this.#cleaner === undefined ? false : this.#cleaner.cleanOnce();
+  }
+
+  /**
+   * Writes and flushes everything, and marks the dirs as cleanly closed.
+   * @param brokerEpoch stored in the marker for the next start
+   */
+  async close({ brokerEpoch = -1 }: { readonly brokerEpoch?: number } = {}): Promise<void> {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    this.#tasks.stop();
+    await this.#cleaner?.stop();
+    await this.#changes.settled();
+    await this.#tasks.settled();
+    await this.#remover.close(DEFAULT_PARALLELISM);
+    await closeLogs(this.#everyLog(), { fs: this.#fs, logger: this.#logger });
+    await this.checkpointOffsets();
+    await this.checkpointHighWatermarks();
+    await this.#directories.forEachOnline((home) => home.markCleanlyClosed(brokerEpoch));
+  }
+
+  async #load(): Promise<void> {
+    const startMs = this.#clock.monotonic();
+    await new LogDiscovery({
+      ...this.#options,
+      directories: this.#directories,
+      logs: this.#logs,
+      unreadable: this.#unreadable,
+      futures: this.futures,
+      opener: this.#opener,
+      remover: this.#remover,
+      tasks: this.#tasks,
+      parallelism: this.#options.recoveryParallelism ?? DEFAULT_PARALLELISM,
+    }).run();
+    const ms = Math.round(this.#clock.monotonic() - startMs);
+    const wasClean = this.#directories.all.every(({ wasCleanlyClosed, isOffline }) => wasCleanlyClosed || isOffline);
+    if (this.#logs.size > 0) this.#logger.info({ logs: this.#logs.size, ms, wasClean }, 'loaded the logs');
+  }
+
+  #startTimers(): void {
+    const intervals = { ...defaultIntervals, ...this.#options };
+    const tasks = this.#tasks;
+    tasks.every(
+      intervals.retentionCheckIntervalMs,
+      'retention',
+      async () => void (await this.cleanup()),
+      FIRST_CHECK_DELAY_MS,
+    );
+    tasks.every(intervals.offsetCheckpointIntervalMs, 'offset checkpoint', () => this.checkpointOffsets());
+    tasks.every(intervals.highWatermarkCheckpointIntervalMs, 'high watermark checkpoint', () =>
+      this.checkpointHighWatermarks(),
+    );
+    tasks.every(intervals.producerExpirationCheckIntervalMs, 'producer expiration', async () => {
+      for (const log of this.all()) log.removeExpiredProducers(this.#options.producerIdExpirationMs?.());
+    });
+    tasks.every(intervals.flushCheckIntervalMs, 'flush', () => this.#flushDue());
+    tasks.every(TRIM_INTERVAL_MS, 'trim of free memory', async () => this.#options.buffers?.trim());
+  }
+
+  async #flushDue(): Promise<void> {
+    const nowMs = this.#clock.now();
+    await this.#forEachOpen(async (log) => {
+      if (log.recoveryPoint >= log.logEndOffset) return;
+      if (nowMs - log.lastFlushMs >= log.config.flushMs) await log.flush();
+    });
+  }
+
+  /** A failure of one log does not stop the others. */
+  async #forEachOpen(run: (log: Log) => Promise<void>): Promise<void> {
+    for (const log of [...this.all()]) {
+      if (log.isClosed) continue;
+      try {
+        await run(log);
+      } catch (error) {
+        // The log is offline and has reported why, or was closed or deleted meanwhile.
+        if (!log.isClosed) throw error;
+      }
+    }
+  }
+
+  /** Includes copies that are being moved to another dir. */
+  #everyLog(): HeldLog[] {
+    return [...this.#logs.values(), ...this.futures.all()];
+  }
+
+  #logsIn(home: LogDirectory): Log[] {
+    return this.#everyLog().flatMap((held) => (held.home === home ? [held.log] : []));
+  }
+
+  /** Logs that are being moved are excluded: their copies would keep the removed records. */
+  *#cleanable(): Generator<{ log: Log; checkpoint: LogDirectory }> {
+    for (const { log, home } of this.#logs.values()) {
+      if (this.futures.get(log.topicPartition) === undefined) yield { log, checkpoint: home };
+    }
+  }
+}

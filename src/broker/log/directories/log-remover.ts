@@ -1,0 +1,86 @@
+/**
+ * Deletes logs. A log's directory is renamed at once, so that a crash leaves nothing that looks like a log. Readers can
+ * still use its files until they are removed after `file.delete.delay.ms`.
+ */
+
+import type { BackgroundTasks } from '../../../common/async/background-tasks.ts';
+import type { Clock, Timer } from '../../../common/platform/clock.ts';
+import type { FileSystem } from '../../../common/platform/files/file-system.ts';
+import type { Logger } from '../../../common/platform/logging/logger.ts';
+import { inParallel } from '../in-parallel.ts';
+import type { Log } from '../log.ts';
+import type { HeldLog } from '../log-opener.ts';
+import { removedDirectoryName, type TopicPartition } from './file-names.ts';
+import type { LogDirectory } from './log-directory.ts';
+import { removeLogFiles } from './log-files.ts';
+
+export interface LogRemoverOptions {
+  readonly fs: FileSystem;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly tasks: BackgroundTasks;
+  /** 32 hex digits. */
+  readonly uniqueId: () => string;
+}
+
+export class LogRemover {
+  readonly #options: LogRemoverOptions;
+  readonly #renamed = new Map<Log, Timer>();
+
+  constructor(options: LogRemoverOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * Renames a log's directory, and removes it later. The caller removes the log from the checkpoints. If the disk fails,
+   * the log is only closed, and the next start after the repair finds a log without a topic.
+   */
+  async remove({ log, home }: HeldLog): Promise<void> {
+    const { clock, fs, logger, tasks } = this.#options;
+    const directory = this.#nameFor(log.topicPartition, home, '-delete');
+    try {
+      await log.moveAway(directory);
+    } catch {
+      // The log has reported why.
+      await log.abandon();
+      return;
+    }
+    const timer = clock.after(log.config.fileDeleteDelayMs, () => {
+      this.#renamed.delete(log);
+      tasks.start('removing a deleted log', async () => {
+        await log.abandon();
+        await removeLogFiles(fs, directory, logger);
+      });
+    });
+    this.#renamed.set(log, timer);
+  }
+
+  /**
+   * Sets aside a log that does not belong to this broker, and returns its new path. It is never removed automatically.
+   */
+  async setAside({ log, home }: HeldLog): Promise<string> {
+    const directory = this.#nameFor(log.topicPartition, home, '-stray');
+    await log.moveAway(directory);
+    await log.abandon();
+    return directory;
+  }
+
+  /** The next start removes what is left. */
+  async close(parallelism: number): Promise<void> {
+    for (const timer of this.#renamed.values()) timer.cancel();
+    await inParallel([...this.#renamed.keys()], parallelism, async (log) => {
+      try {
+        await log.closeMovedAway();
+      } catch (err) {
+        this.#options.logger.warn(
+          { err, log: log.directory },
+          'a deleted log could not be closed; its files will be removed later',
+        );
+      }
+    });
+  }
+
+  #nameFor(tp: TopicPartition, home: LogDirectory, suffix: '-delete' | '-stray'): string {
+    return `${home.path}/${removedDirectoryName(tp, this.#options.uniqueId(), suffix)}`;
+  }
+}

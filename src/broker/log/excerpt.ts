@@ -1,0 +1,93 @@
+/** Copies the part of a batch that a reader inside this process wants, since the whole may have a gigabyte. */
+
+import { KafkaError } from '../../../protocol/errors.ts';
+import { allBatches, recordBytes } from '../../../protocol/records/batch.ts';
+import { withCodec } from '../../../protocol/records/builder.ts';
+import { COUNT, LAST_OFFSET_DELTA } from '../../../protocol/records/layout.ts';
+import { RecordCursor } from '../../../protocol/records/record-cursor.ts';
+import { MAX_HASHED_LENGTH } from '../../common/collections/safe-keys.ts';
+import type { Executor } from '../../common/platform/workers/executor.ts';
+import { decompression, runElsewhere, tryHere } from './decompression.ts';
+
+/** Making objects of so many records and headers takes the event loop a few milliseconds. */
+const MOST_OBJECTS = 20_000;
+/** A record cannot be read in slices. */
+const MOST_HEADERS = 10_000;
+
+export interface ExcerptLimits {
+  readonly fromOffset: number;
+  readonly maxRecords: number;
+  /** The size of the records. At least one is returned. */
+  readonly maxBytes: number;
+  /** The excerpt ends before a larger record of a compressed batch. If that is the first one, it fails with MESSAGE_TOO_LARGE. */
+  readonly maxRecordBytes?: number;
+}
+
+export interface ExcerptInput extends ExcerptLimits {
+  /** One batch of magic 2. */
+  readonly records: Uint8Array;
+}
+
+/**
+ * An uncompressed batch with the records from `fromOffset` on. It ends where the next read must begin. Its checksum is
+ * not valid. It ends before a record with too many headers or too long a header key, or fails with MESSAGE_TOO_LARGE if that is the first one.
+ */
+export const excerpt = decompression('excerpt', (input: ExcerptInput, maxBytes): Uint8Array => {
+  const { buffer, byteOffset, byteLength } = input.records;
+  const batch = allBatches(Buffer.from(buffer, byteOffset, byteLength))[0]!;
+  const body = recordBytes(batch, maxBytes);
+  const cursor = new RecordCursor(batch, body);
+  const fromDelta = input.fromOffset - batch.baseOffset;
+  let { lastOffsetDelta } = batch;
+  let start = 0;
+  let count = 0;
+  let objects = 0;
+  const isPlain = batch.compression === 'none';
+  while (cursor.next()) {
+    const excess = excessOf(cursor, isPlain ? undefined : input.maxRecordBytes);
+    const isFull = count >= input.maxRecords || cursor.end - start > input.maxBytes || objects >= MOST_OBJECTS;
+    if (cursor.offsetDelta < fromDelta) {
+      start = cursor.end;
+    } else if (count > 0 && (excess !== undefined || isFull)) {
+      lastOffsetDelta = cursor.offsetDelta - 1;
+      break;
+    } else if (excess !== undefined) {
+      const offset = batch.baseOffset + cursor.offsetDelta;
+      throw new KafkaError(
+        'MESSAGE_TOO_LARGE',
+        `the record at offset ${offset} has ${excess}; continue at offset ${offset + 1}, or read it with a Kafka client`,
+      );
+    } else {
+      count++;
+      objects += cursor.objects;
+    }
+  }
+  const isWhole = lastOffsetDelta === batch.lastOffsetDelta;
+  if (isPlain && isWhole && start === 0) return input.records;
+  const made = withCodec(batch, 'none', body.subarray(start, isWhole ? body.length : cursor.start));
+  made.writeInt32BE(count, COUNT);
+  made.writeInt32BE(lastOffsetDelta, LAST_OFFSET_DELTA);
+  return made;
+});
+
+/** What the current record has too much of. */
+function excessOf(cursor: RecordCursor, maxRecordBytes = Number.POSITIVE_INFINITY): string | undefined {
+  const { start, end, objects } = cursor;
+  if (end - start > maxRecordBytes) return `${end - start} bytes, more than http.consume.max.record.bytes`;
+  if (objects - 1 > MOST_HEADERS) return `${objects - 1} headers, more than ${MOST_HEADERS}`;
+  // Header keys become property names (ADR 0075).
+  const keyBytes = end - start > MAX_HASHED_LENGTH ? cursor.longestHeaderKey : 0;
+  return keyBytes > MAX_HASHED_LENGTH ? `a header key of ${keyBytes} bytes, more than ${MAX_HASHED_LENGTH}` : undefined;
+}
+
+/** The function for clients inside the broker's process. */
+export function excerptsBy(executor: Executor) {
+  return async (records: Buffer, limits: ExcerptLimits): Promise<Buffer> => {
+    const input = { records, ...limits };
+    const isPlain = allBatches(records)[0]!.compression === 'none';
+    const { buffer, byteOffset, byteLength } = isPlain
+      ? excerpt.run(input)
+      : (tryHere(excerpt, input) ?? (await runElsewhere(excerpt, input, executor)));
+    return Buffer.from(buffer, byteOffset, byteLength);
+  };
+}

@@ -1,0 +1,45 @@
+/** The jobs of the log that run in worker threads, and the transfer of their errors. */
+import { type ErrorName, KafkaError } from '../../../protocol/errors.ts';
+import type { ErrorCodec } from '../../common/platform/workers/worker-messages.ts';
+import { InvalidRecordError, type RecordError } from './appends/invalid-record-error.ts';
+import { preparation } from './appends/preparation.ts';
+import { compactionJob } from './compaction/compaction-job.ts';
+import { excerpt } from './excerpt.ts';
+import { timeLookup } from './time-lookup.ts';
+
+export const jobs = [compactionJob, preparation.job, timeLookup.job, excerpt.job] as const;
+
+interface ErrorMessage {
+  readonly message: string;
+  readonly stack: string;
+  /** The error of a `KafkaError`; `null` for others. */
+  readonly error: ErrorName | null;
+  /** The records of an `InvalidRecordError`; `null` for others. */
+  readonly recordErrors: readonly RecordError[] | null;
+}
+
+/**
+ * Preserves the error of a `KafkaError` and the records of an `InvalidRecordError`. Other errors keep only their
+ * message.
+ */
+export const jobErrors: ErrorCodec<ErrorMessage> = {
+  encode(thrown) {
+    const { message, stack = '' } = thrown instanceof Error ? thrown : new Error(String(thrown));
+    return {
+      message,
+      stack,
+      error: thrown instanceof KafkaError ? thrown.error : null,
+      recordErrors: thrown instanceof InvalidRecordError ? thrown.recordErrors : null,
+    };
+  },
+  decode({ message, stack, error, recordErrors }) {
+    let failure: Error;
+    if (recordErrors !== null) {
+      const name = error === 'INVALID_TIMESTAMP' ? error : 'INVALID_RECORD';
+      failure = new InvalidRecordError(name, recordErrors);
+    } else failure = error === null ? new Error(message) : new KafkaError(error, message);
+    // Show the place in the worker.
+    failure.stack = stack;
+    return failure;
+  },
+};

@@ -1,0 +1,119 @@
+import type { CompressionType } from '../../../protocol/records/compression.ts';
+
+/** The settings for the logs of a topic. Each field names its topic config. Times are in ms, sizes in bytes. */
+export interface LogConfig {
+  /** `segment.bytes` */
+  readonly segmentBytes: number;
+  /** `segment.ms` */
+  readonly segmentMs: number;
+  /** `segment.jitter.ms`: each segment's `segmentMs` is reduced by a random part of it. */
+  readonly segmentJitterMs: number;
+  /** `segment.index.bytes`: a full index starts a new segment. */
+  readonly segmentIndexBytes: number;
+  /** `retention.ms`; −1 means no limit. */
+  readonly retentionMs: number;
+  /** `retention.bytes`; −1 means no limit. */
+  readonly retentionBytes: number;
+  /** `index.interval.bytes` */
+  readonly indexIntervalBytes: number;
+  /** `max.message.bytes`: the maximum size of a batch. */
+  readonly maxMessageBytes: number;
+  /** `max.decompressed.message.bytes`: the maximum size of a record in a compressed batch. */
+  readonly maxDecompressedMessageBytes: number;
+  /** `cleanup.policy` */
+  readonly cleanupPolicy: ReadonlySet<'delete' | 'compact'>;
+  /** `min.cleanable.dirty.ratio`: compaction begins when this share of the log was not compacted before. */
+  readonly minCleanableDirtyRatio: number;
+  /** `min.compaction.lag.ms`: younger records are not compacted. */
+  readonly minCompactionLagMs: number;
+  /** `max.compaction.lag.ms`: older records are compacted, whatever the ratio. Default: never. */
+  readonly maxCompactionLagMs: number;
+  /** `delete.retention.ms`: how long compaction keeps tombstones, and markers of transactions without data. */
+  readonly deleteRetentionMs: number;
+  /** `compression.type` */
+  readonly compressionType: CompressionType | 'producer' | 'uncompressed';
+  /** `compression.gzip.level`, `compression.lz4.level` and `compression.zstd.level`. */
+  readonly compressionLevels: Partial<Record<CompressionType, number>>;
+  /** `samsa.log.check.compressed.records`: whether to decompress produced batches to check them. For all topics. */
+  readonly checkCompressedRecords: boolean;
+  /** `message.timestamp.type` */
+  readonly messageTimestampType: 'CreateTime' | 'LogAppendTime';
+  /** `message.timestamp.before.max.ms` */
+  readonly messageTimestampBeforeMaxMs: number;
+  /** `message.timestamp.after.max.ms` */
+  readonly messageTimestampAfterMaxMs: number;
+  /** `flush.messages`: an append is flushed before its acknowledgement when this many records are not flushed. */
+  readonly flushMessages: number;
+  /** `flush.ms` */
+  readonly flushMs: number;
+  /** `file.delete.delay.ms` */
+  readonly fileDeleteDelayMs: number;
+  /** `preallocate` */
+  readonly preallocate: boolean;
+  /** `min.insync.replicas` */
+  readonly minInsyncReplicas: number;
+  /** `leader.replication.throttled.replicas` and `follower.…`: `*`, or replicas as `partition:broker`. */
+  readonly throttledReplicas: Readonly<Record<'leader' | 'follower', readonly string[]>>;
+  /** Null unless `remote.storage.enable` is set. */
+  readonly tiering: TieringConfig | null;
+}
+
+/** Tiered storage (KIP-405). Values that stand for another config are resolved. −1 means no limit. */
+export interface TieringConfig {
+  /** Not `remote.log.copy.disable`. */
+  readonly isCopying: boolean;
+  /** `local.retention.ms` */
+  readonly localRetentionMs: number;
+  /** `local.retention.bytes` */
+  readonly localRetentionBytes: number;
+  /** `remote.copy.lag.ms`: a segment is copied when its newest record is this old, or `copyLagBytes` is reached. */
+  readonly copyLagMs: number;
+  /** `remote.copy.lag.bytes`: the bytes behind a segment. */
+  readonly copyLagBytes: number;
+}
+
+/** 2^63 − 1 as the nearest number. It means no limit, also for timestamps in nanoseconds. */
+const LONG_MAX = 2 ** 63;
+
+const WEEK_MS = 7 * 24 * 60 * 60 * 1000;
+const DAY_MS = 24 * 60 * 60 * 1000;
+const HOUR_MS = 60 * 60 * 1000;
+
+/** Kafka's defaults. */
+export const defaultLogConfig: LogConfig = {
+  segmentBytes: 1024 ** 3,
+  segmentMs: WEEK_MS,
+  segmentJitterMs: 0,
+  segmentIndexBytes: 10 * 1024 ** 2,
+  retentionMs: WEEK_MS,
+  retentionBytes: -1,
+  indexIntervalBytes: 4096,
+  maxMessageBytes: 1_048_588,
+  maxDecompressedMessageBytes: 2_147_483_639,
+  cleanupPolicy: new Set(['delete']),
+  minCleanableDirtyRatio: 0.5,
+  minCompactionLagMs: 0,
+  maxCompactionLagMs: LONG_MAX,
+  deleteRetentionMs: DAY_MS,
+  compressionType: 'producer',
+  compressionLevels: { gzip: -1, lz4: 9, zstd: 3 },
+  checkCompressedRecords: true,
+  messageTimestampType: 'CreateTime',
+  messageTimestampBeforeMaxMs: LONG_MAX,
+  messageTimestampAfterMaxMs: HOUR_MS,
+  flushMessages: LONG_MAX,
+  flushMs: LONG_MAX,
+  fileDeleteDelayMs: 60_000,
+  preallocate: false,
+  minInsyncReplicas: 1,
+  throttledReplicas: { leader: [], follower: [] },
+  tiering: null,
+};
+
+/**
+ * The maximum age of the active segment. Records of a compacted topic must not stay in it longer than
+ * `max.compaction.lag.ms`.
+ */
+export function rollAfterMs({ segmentMs, cleanupPolicy, maxCompactionLagMs }: LogConfig): number {
+  return cleanupPolicy.has('compact') && maxCompactionLagMs > 0 ? Math.min(maxCompactionLagMs, segmentMs) : segmentMs;
+}

@@ -1,0 +1,439 @@
+/**
+ * Loads a log from its directory. After a clean stop nothing is scanned: the last batches of the last segment give the
+ * log's end. After a crash all batches from the recovery point's segment on are checked, the log is truncated after the
+ * last valid one, and indexes, leader epochs and producer state are rebuilt. Kafka's `LogLoader`.
+ */
+import { KafkaError } from '../../../protocol/errors.ts';
+import { ascending, OrderedMap } from '../../common/collections/ordered-map.ts';
+import type { Logger } from '../../common/platform/logging/logger.ts';
+import { ProducerState } from './appends/producer-state.ts';
+import { completeSwap } from './compaction/complete-swap.ts';
+import { parseEpochs } from './directories/checkpoint-file.ts';
+import {
+  LEADER_EPOCH_CHECKPOINT,
+  logDirectoryName,
+  offsetOfFile,
+  offsetOfKept,
+  segmentFileName,
+} from './directories/file-names.ts';
+import { LeaderEpochs } from './leader-epochs.ts';
+import { DEFAULT_PRODUCER_ID_EXPIRATION_MS, type LogOptions } from './log-options.ts';
+import { type DamageAt, findDamage, isTornEnd, type KeptBytes, keepBytes, takeOut } from './recovery/damage.ts';
+import { rebuildProducers } from './recovery/rebuild-producers.ts';
+import { SegmentRecovery } from './recovery/segment-recovery.ts';
+import { batchSizeAt, isHeaderThere, lastOffsetAt, SMALLEST_BATCH_BYTES } from './segments/batch-walk.ts';
+import { IndexCache } from './segments/index-cache.ts';
+import { OffsetIndex } from './segments/offset-index.ts';
+import { OpenFiles } from './segments/open-files.ts';
+import { Segment } from './segments/segment.ts';
+import type { LogStorage } from './segments/segment-files.ts';
+import { TransactionIndex } from './segments/transaction-index.ts';
+
+export interface LoadedLog {
+  readonly storage: LogStorage;
+  readonly segments: OrderedMap<number, Segment>;
+  readonly logStartOffset: number;
+  readonly logEndOffset: number;
+  readonly recoveryPoint: number;
+  readonly epochs: LeaderEpochs;
+  readonly producers: ProducerState;
+  /** Offsets of the producer snapshots. */
+  readonly snapshots: Set<number>;
+  /** Whether the leader epochs differ from the file. */
+  readonly areEpochsDirty: boolean;
+  /** The first records that were lost by damage and not copied from another replica since; undefined if there are none. */
+  readonly damagedFrom: number | undefined;
+  /** Whether this start found damage, so that the log has less than an earlier process has told others. */
+  readonly hasLostRecords: boolean;
+}
+
+export async function loadLog(options: LogOptions): Promise<LoadedLog> {
+  return new LogLoader(options).load();
+}
+
+/** Reused for synchronous reads of the logs' ends, to avoid garbage at start-up. */
+const tailChunk = Buffer.alloc(4096);
+const INDEX_SUFFIXES = ['.index', '.timeindex', '.txnindex'] as const;
+
+class LogLoader {
+  readonly #options: LogOptions;
+  readonly #logStartOffset: number;
+  readonly #recoveryPoint: number;
+  readonly #storage: LogStorage;
+  readonly #logger: Logger;
+  readonly #segments = new OrderedMap<number, Segment>(ascending);
+  readonly #snapshots = new Set<number>();
+  readonly #producers: ProducerState;
+  #epochs = new LeaderEpochs();
+  #indexed = new Set<number>();
+  #hasEpochs = false;
+  readonly #damagedOffsets: number[] = [];
+  #hasLostRecords = false;
+  /** If false, every batch must be read, even after a clean stop: power may have failed right afterwards. */
+  #areEpochsWhole = true;
+
+  constructor(options: LogOptions) {
+    const { logger, topicPartition, isNew } = options;
+    this.#options = options;
+    this.#logStartOffset = options.logStartOffset ?? 0;
+    this.#recoveryPoint = options.recoveryPoint ?? 0;
+    this.#storage = {
+      fs: options.fs,
+      indexes: options.indexCache ?? new IndexCache(),
+      files: options.openFiles ?? new OpenFiles(Number.POSITIVE_INFINITY),
+      directory: options.directory,
+    };
+    this.#logger = isNew ? logger : logger.child({ log: logDirectoryName(topicPartition) });
+    this.#producers = new ProducerState(topicPartition);
+  }
+
+  /** If loading fails, closes all files. */
+  async load(): Promise<LoadedLog> {
+    try {
+      return await this.#load();
+    } catch (failure) {
+      await Promise.all(Array.from(this.#segments.values(), (segment) => segment.close()));
+      throw failure;
+    }
+  }
+
+  async #load(): Promise<LoadedLog> {
+    const { isNew, wasCleanlyClosed } = this.#options;
+    const logStartOffset = this.#logStartOffset;
+    if (!isNew) {
+      await this.#list();
+      this.#readEpochs();
+    }
+    const epochsVersion = this.#epochs.version;
+    let logEndOffset: number;
+    if (this.#segments.size === 0) {
+      logEndOffset = await this.#startAt(logStartOffset);
+    } else {
+      const isWhole = wasCleanlyClosed && this.#areIndexesThere() && this.#areEpochsWhole;
+      const cleanEnd = isWhole ? this.#findEnd() : undefined;
+      if (cleanEnd !== undefined) {
+        logEndOffset = cleanEnd;
+        await this.#loadProducers(logEndOffset, true);
+      } else {
+        logEndOffset = await this.#recover();
+      }
+      if (logEndOffset < logStartOffset) {
+        this.#logger.warn(
+          { logEndOffset, logStartOffset },
+          'the log ends before its start offset, so files may have been deleted; it begins again, empty, at that offset',
+        );
+        await this.#removeSegmentsFrom(0);
+        this.#epochs.clear();
+        logEndOffset = await this.#startAt(logStartOffset);
+      }
+    }
+    // The next start will remove the same epochs as the next lines, so the file need not be written for them.
+    const areEpochsDirty = this.#epochs.version !== epochsVersion;
+    this.#epochs.truncateFromEnd(logEndOffset);
+    const start = this.#start;
+    this.#epochs.truncateFromStart(start);
+    return {
+      storage: this.#storage,
+      segments: this.#segments,
+      logStartOffset: start,
+      logEndOffset,
+      recoveryPoint: wasCleanlyClosed ? logEndOffset : Math.min(this.#recoveryPoint, logEndOffset),
+      epochs: this.#epochs,
+      producers: this.#producers,
+      snapshots: this.#snapshots,
+      areEpochsDirty,
+      hasLostRecords: this.#hasLostRecords,
+      damagedFrom: this.#damagedOffsets.filter((offset) => offset >= start && offset < logEndOffset).sort(ascending)[0],
+    };
+  }
+
+  /** A tiered log may begin before its first segment, so only the checkpoint knows its start. */
+  get #start(): number {
+    const isTiered = this.#options.config.tiering !== null;
+    return isTiered ? this.#logStartOffset : Math.max(this.#logStartOffset, this.#segments.first()![0]);
+  }
+
+  async #list(): Promise<void> {
+    const { fs, directory } = this.#storage;
+    const list = (): string[] => fs.startup.list(directory).flatMap((entry) => (entry.isDirectory ? [] : [entry.name]));
+    let names = list();
+    if (await completeSwap(this.#storage, names, this.#logger)) names = list();
+    const withTransactions = new Set<number>();
+    for (const name of names) {
+      // Remember which files exist. Opening a missing file costs an exception, 30 µs.
+      if (name === LEADER_EPOCH_CHECKPOINT) this.#hasEpochs = true;
+      const damagedOffset = offsetOfKept(name, '.damaged');
+      if (damagedOffset !== undefined) this.#damagedOffsets.push(damagedOffset);
+      const snapshot = offsetOfFile(name, '.snapshot');
+      if (snapshot !== undefined) this.#snapshots.add(snapshot);
+      const transactions = offsetOfFile(name, '.txnindex');
+      if (transactions !== undefined) withTransactions.add(transactions);
+      const indexed = offsetOfFile(name, '.index');
+      if (indexed !== undefined) this.#indexed.add(indexed);
+    }
+    for (const name of names) {
+      const baseOffset = offsetOfFile(name, '.log');
+      if (baseOffset === undefined) continue;
+      const { size, modifiedMs } = fs.startup.stat(`${directory}/${name}`);
+      this.#segments.set(
+        baseOffset,
+        new Segment({
+          storage: this.#storage,
+          baseOffset,
+          createdMs: this.#options.clock.now(),
+          modifiedMs,
+          sizeInBytes: size,
+          hasIndexes: this.#indexed.has(baseOffset),
+          hasTransactions: withTransactions.has(baseOffset),
+        }),
+      );
+    }
+    this.#distrustTornTransactionIndexes(withTransactions);
+    await this.#removeOrphans(names);
+  }
+
+  /** A segment with an unreadable `.txnindex` is treated as one without indexes, which are rebuilt from its batches. */
+  #distrustTornTransactionIndexes(offsets: Iterable<number>): void {
+    for (const baseOffset of offsets) {
+      const path = this.#segments.get(baseOffset)?.path('.txnindex');
+      const bytes = path === undefined ? null : this.#storage.fs.startup.readFile(path);
+      if (bytes === null || new TransactionIndex(bytes).isSane(baseOffset)) continue;
+      this.#logger.warn({ path }, 'a transaction index is unreadable; the indexes are rebuilt from the log');
+      this.#indexed.delete(baseOffset);
+    }
+  }
+
+  /** Removes indexes without a `.log`. A later segment with the same name would use them. */
+  async #removeOrphans(names: readonly string[]): Promise<void> {
+    for (const name of names) {
+      const at = INDEX_SUFFIXES.map((suffix) => offsetOfFile(name, suffix)).find((offset) => offset !== undefined);
+      if (at !== undefined && !this.#segments.has(at))
+        await this.#storage.fs.remove(`${this.#storage.directory}/${name}`);
+    }
+  }
+
+  #readEpochs(): void {
+    const { fs, directory } = this.#storage;
+    const path = `${directory}/${LEADER_EPOCH_CHECKPOINT}`;
+    const bytes = this.#hasEpochs ? fs.startup.readFile(path) : null;
+    if (bytes === null) return;
+    if (bytes.length === 0) {
+      // Apache Kafka creates the file empty, and after a power cut it may still be empty.
+      this.#areEpochsWhole = false;
+      return;
+    }
+    try {
+      this.#epochs = new LeaderEpochs(parseEpochs(bytes.toString(), path));
+    } catch (error) {
+      this.#areEpochsWhole = false;
+      this.#logger.warn({ err: error }, 'the leader epochs file is torn; epochs are taken from the batches');
+    }
+  }
+
+  /** A segment without an index was not closed by Kafka or Samsa. */
+  #areIndexesThere(): boolean {
+    for (const segment of this.#segments.values()) {
+      if (segment.sizeInBytes > 0 && !this.#indexed.has(segment.baseOffset)) return false;
+    }
+    return true;
+  }
+
+  /** The log's end after a clean stop; `undefined` if the last segment does not end with a complete batch. */
+  #findEnd(): number | undefined {
+    const last = this.#segments.last()![1];
+    const { startup } = this.#storage.fs;
+    const size = last.sizeInBytes;
+    let position = size === 0 ? 0 : this.#lastIndexedPosition(last, size);
+    let nextOffset = last.baseOffset;
+    const chunk = tailChunk;
+    while (position < size) {
+      const length = startup.read(last.path('.log'), chunk, position);
+      let at = 0;
+      while (isHeaderThere(chunk, at, length)) {
+        const batchBytes = batchSizeAt(chunk, at);
+        if (batchBytes < SMALLEST_BATCH_BYTES || position + at + batchBytes > size) return undefined;
+        nextOffset = lastOffsetAt(chunk, at) + 1;
+        at += batchBytes;
+      }
+      if (at === 0) return undefined;
+      position += at;
+    }
+    return nextOffset;
+  }
+
+  #lastIndexedPosition(segment: Segment, logSize: number): number {
+    const { startup } = this.#storage.fs;
+    const path = segment.path('.index');
+    const { size } = startup.stat(path);
+    if (size < 8 || size % 8 !== 0) return 0;
+    const entry = Buffer.alloc(8);
+    startup.read(path, entry, size - 8);
+    const index = new OffsetIndex(segment.baseOffset, entry);
+    return index.isSane(logSize) ? index.lastPosition : 0;
+  }
+
+  async #startAt(offset: number): Promise<number> {
+    const segment = new Segment({ storage: this.#storage, baseOffset: offset, createdMs: this.#options.clock.now() });
+    this.#segments.set(offset, segment);
+    await this.#removeSnapshotsWhere(() => true);
+    this.#producers.reset(offset);
+    return offset;
+  }
+
+  // Recovery
+
+  async #recover(): Promise<number> {
+    const { wasCleanlyClosed, wasCompacted, config, committedOffset = -1 } = this.#options;
+    const recoveryPoint = this.#recoveryPoint;
+    const mayHaveGaps = wasCompacted || config.cleanupPolicy.has('compact');
+    // The clean stop was incomplete, so the recovery point cannot be trusted.
+    const from = wasCleanlyClosed ? 0 : recoveryPoint;
+    const first = this.#segments.floor(from) ?? this.#segments.first()!;
+    let firstBase = first[0];
+    for (const segment of this.#segments.values()) {
+      if (!this.#indexed.has(segment.baseOffset)) firstBase = Math.min(firstBase, segment.baseOffset);
+    }
+    const unflushed = [...this.#segments.values(firstBase)];
+    const totalBytes = unflushed.reduce((sum, { sizeInBytes }) => sum + sizeInBytes, 0);
+    if (totalBytes > 0) {
+      this.#logger.debug({ recoveryPoint, segments: unflushed.length, bytes: totalBytes }, 'checking the log');
+    }
+    await this.#loadProducers(firstBase, false);
+    let nextOffset = firstBase;
+    for (const [index, segment] of unflushed.entries()) {
+      if (segment.baseOffset > nextOffset && !mayHaveGaps) {
+        if (nextOffset <= committedOffset) {
+          const where = `a file is missing before ${segment.path('.log')}`;
+          throw damaged(nextOffset, where, `records up to ${committedOffset} were committed`);
+        }
+        // The end of a segment did not reach the disk before the power failed, but the next segment did.
+        this.#logger.warn(
+          { nextOffset, next: segment.baseOffset },
+          'the end of a segment is missing; the log is cut there',
+        );
+        await this.#cutSegmentsFrom(nextOffset + 1);
+        break;
+      }
+      this.#producers.advanceTo(segment.baseOffset);
+      const recovered = await this.#recoverSegment(segment, unflushed[index + 1]?.baseOffset);
+      nextOffset = recovered.nextOffset;
+      if (recovered.isCut) {
+        await this.#cutSegmentsFrom(segment.baseOffset + 1);
+        break;
+      }
+    }
+    await this.#removeSnapshotsWhere((offset) => offset > nextOffset);
+    return nextOffset;
+  }
+
+  async #recoverSegment(segment: Segment, limit: number | undefined): Promise<{ nextOffset: number; isCut: boolean }> {
+    const { clock, config } = this.#options;
+    const recovery = new SegmentRecovery(segment, {
+      clock,
+      indexIntervalBytes: config.indexIntervalBytes,
+      limit,
+      logger: this.#logger,
+      producers: this.#producers,
+      epochs: this.#epochs,
+      repair: (at) => this.#repair(segment, at, limit),
+    });
+    return recovery.run();
+  }
+
+  /**
+   * Decides about an invalid batch with valid ones behind it. If no write was lost, it is damaged, and the others stay.
+   * After a power failure, some writes may be missing between others. Then the log ends there, as in Apache Kafka.
+   * Returns whether the segment was repaired. Otherwise it is cut at the batch.
+   */
+  async #repair(segment: Segment, at: DamageAt, limit: number | undefined): Promise<boolean> {
+    const { wasCleanlyClosed, keptWrites, committedOffset = -1, refusesDamage } = this.#options;
+    const parts = await findDamage(segment, at, limit);
+    const path = segment.path('.log');
+    const where = `byte ${at.position} of ${path}`;
+    const hasAllWrites = keptWrites || wasCleanlyClosed || at.offset < this.#recoveryPoint;
+    if (parts.length > 0 && hasAllWrites) {
+      if (refusesDamage) throw damaged(at.offset, where, 'valid records follow');
+      const kept = await takeOut(segment, this.#storage, parts);
+      this.#hasLostRecords = true;
+      this.#damagedOffsets.push(...parts.map(({ offset }) => offset));
+      const lostOffsets = parts.map(({ offset, nextOffset }) => `${offset} to ${nextOffset - 1}`);
+      this.#logger.error(
+        { segment: path, lostOffsets, kept },
+        `the log was damaged on the disk: the records ${lostOffsets.join(', ')} cannot be read, and all others are served. ` +
+          `The damaged bytes are kept; read them with: samsa dump-log --print-data-log ${kept[0]}`,
+      );
+      return true;
+    }
+    if (at.offset <= committedOffset) {
+      throw damaged(at.offset, where, `records up to ${committedOffset} were committed`);
+    }
+    // A clean stop leaves no torn end.
+    if (wasCleanlyClosed) this.#hasLostRecords = true;
+    const end = segment.sizeInBytes;
+    if (parts.length === 0 && hasAllWrites && !(await isTornEnd(segment, at.position))) {
+      if (refusesDamage) throw damaged(at.offset, where, 'it is not the end of an interrupted write');
+      await this.#keep(segment, { ...at, end });
+    }
+    for (const [index, part] of parts.entries()) {
+      await this.#keep(segment, part);
+      const valid = { position: part.end, end: parts[index + 1]?.position ?? end, offset: part.nextOffset };
+      await this.#keep(segment, valid);
+    }
+    return false;
+  }
+
+  /** Keeps a part of a segment that will be cut off. Valid batches get files that begin with them. */
+  async #keep(segment: Segment, part: Pick<KeptBytes, 'position' | 'end' | 'offset'>): Promise<void> {
+    if (part.position === part.end) return;
+    const kept = await keepBytes(segment, this.#storage, { ...part, suffix: '.cut' });
+    this.#logger.warn(
+      { kept, offset: part.offset, bytes: part.end - part.position },
+      `a part of the log was cut off, because it is behind a damaged one or one that was never written; read it with: ` +
+        `samsa dump-log --print-data-log ${kept}`,
+    );
+  }
+
+  /** Loads the producer state at `offset` from the latest valid snapshot and the batches after it. */
+  async #loadProducers(offset: number, wasCleanlyClosed: boolean): Promise<void> {
+    const { clock, producerIdExpirationMs = DEFAULT_PRODUCER_ID_EXPIRATION_MS } = this.#options;
+    await rebuildProducers({
+      producers: this.#producers,
+      storage: this.#storage,
+      segments: this.#segments,
+      snapshots: this.#snapshots,
+      logStartOffset: this.#start,
+      offset,
+      // As in Kafka: a log that was closed without a snapshot never had idempotent producers.
+      mayHaveNone: wasCleanlyClosed,
+      nowMs: clock.now(),
+      producerIdExpirationMs,
+      logger: this.#logger,
+    });
+  }
+
+  /** Keeps the records of segments behind the end of the log. */
+  async #cutSegmentsFrom(offset: number): Promise<void> {
+    for (const segment of this.#segments.values(offset)) {
+      await this.#keep(segment, { position: 0, end: segment.sizeInBytes, offset: segment.baseOffset });
+    }
+    await this.#removeSegmentsFrom(offset);
+  }
+
+  async #removeSegmentsFrom(offset: number): Promise<void> {
+    for (const segment of [...this.#segments.values(offset)]) {
+      this.#segments.delete(segment.baseOffset);
+      await segment.remove();
+    }
+  }
+
+  async #removeSnapshotsWhere(goes: (offset: number) => boolean): Promise<void> {
+    for (const offset of [...this.#snapshots].filter(goes)) {
+      this.#snapshots.delete(offset);
+      await this.#storage.fs.remove(`${this.#storage.directory}/${segmentFileName(offset, '.snapshot')}`);
+    }
+  }
+}
+
+function damaged(offset: number, where: string, why: string): KafkaError {
+  return new KafkaError('CORRUPT_MESSAGE', `the log is damaged at offset ${offset} (${where}), and ${why}`);
+}

@@ -1,0 +1,165 @@
+/** Opens a broker's logs with their shared resources: memory, open files, indexes, and the speed of each disk. */
+import { KafkaError } from '../../../protocol/errors.ts';
+import { isOfFileSystem } from '../../common/platform/files/file-system.ts';
+import { RepeatedWarnings } from '../../common/platform/logging/repeated-warnings.ts';
+import type { Random } from '../../common/platform/random.ts';
+import type { Executor } from '../../common/platform/workers/executor.ts';
+import { DiskWrites } from './appends/disk-writes.ts';
+import type { OffsetEntry } from './directories/checkpoint-file.ts';
+import {
+  formatPartitionMetadata,
+  logDirectoryName,
+  PARTITION_METADATA,
+  type TopicPartition,
+} from './directories/file-names.ts';
+import type { LogDirectory } from './directories/log-directory.ts';
+import { contentOf } from './directories/log-files.ts';
+import type { LogManagerOptions } from './directories/log-manager-options.ts';
+import { Log } from './log.ts';
+import { IndexCache } from './segments/index-cache.ts';
+import { OpenFiles } from './segments/open-files.ts';
+import { TailBudget } from './tail-cache.ts';
+
+/** A log and the dir that contains it. */
+export interface HeldLog {
+  readonly log: Log;
+  readonly home: LogDirectory;
+}
+
+export interface LogLocation {
+  readonly topicPartition: TopicPartition;
+  readonly topicId: string;
+  readonly home: LogDirectory;
+  /** Default: the directory with the log's name. */
+  readonly directory?: string;
+}
+
+export interface LogOpenerOptions extends LogManagerOptions {
+  readonly random: Random;
+  readonly executor: Executor;
+  /** All logs whose offsets are written to the dir's checkpoints. */
+  readonly logsIn: (home: LogDirectory) => readonly Log[];
+  /** The disk of a log failed. */
+  readonly onStorageFailure: (home: LogDirectory, error: KafkaError) => void;
+}
+
+const DEFAULT_OPEN_FILES = 4096;
+const SHORTAGE =
+  'work on files waits, because this process has no file descriptor left; raise ulimit -n, or LimitNOFILE of its systemd unit';
+
+export class LogOpener {
+  readonly #options: LogOpenerOptions;
+  readonly #tailBudget: TailBudget;
+  readonly #indexCache = new IndexCache();
+  readonly #openFiles: OpenFiles;
+  readonly #writes = new Map<LogDirectory, DiskWrites>();
+
+  constructor(options: LogOpenerOptions) {
+    this.#options = options;
+    this.#tailBudget = new TailBudget(options.tailBytes, options.tailBytesPerLog, options.buffers);
+    // The other half is for sockets and for files that are open only briefly.
+    const mostOpenFiles = Math.floor(options.fs.mostDescriptors / 2);
+    this.#openFiles = new OpenFiles(Math.min(options.maxOpenFiles ?? DEFAULT_OPEN_FILES, mostOpenFiles));
+    const warnings = new RepeatedWarnings(options.clock);
+    options.fs.onShortage(() => {
+      warnings.warn('descriptors', (leftOut) => options.logger.warn({ leftOut }, SHORTAGE));
+      return this.#openFiles.closeIdle();
+    });
+  }
+
+  get openFiles(): number {
+    return this.#openFiles.count;
+  }
+
+  /** Rejects with KAFKA_STORAGE_ERROR if another program's directory has the name that the log needs in `home`. */
+  async checkVacant(topicPartition: TopicPartition, home: LogDirectory): Promise<void> {
+    const { fs } = this.#options;
+    const path = pathOf(topicPartition, home);
+    try {
+      if (!(await fs.exists(path)) || contentOf(fs, path) !== 'foreign') return;
+    } catch (error) {
+      if (!isOfFileSystem(error)) throw error;
+      // The next write finds out whether the disk has failed.
+      return;
+    }
+    throw new KafkaError(
+      'KAFKA_STORAGE_ERROR',
+      `${path} exists and is not a log, so the partition cannot be stored there: move it out of the log directory and restart the broker`,
+    );
+  }
+
+  /** Creates the directory of a new log. Rejects with file system errors. */
+  async make({ topicPartition, topicId, home, directory = pathOf(topicPartition, home) }: LogLocation): Promise<void> {
+    const { fs } = this.#options;
+    await fs.makeDirectory(directory);
+    await fs.writeFile(`${directory}/${PARTITION_METADATA}`, formatPartitionMetadata(topicId));
+    await home.forget([topicPartition]);
+  }
+
+  /** @param isNew whether the directory was just created */
+  async open(
+    { topicPartition, topicId, home, directory = pathOf(topicPartition, home) }: LogLocation,
+    isNew: boolean,
+  ): Promise<Log> {
+    const { producerIdExpirationMs, configFor, rooms, fs, clock, logger, random, executor } = this.#options;
+    const log = await Log.open({
+      directory,
+      topicPartition,
+      topicId,
+      config: configFor(topicPartition.topic),
+      fs,
+      clock,
+      logger,
+      random,
+      executor,
+      isNew,
+      recoveryPoint: home.recoveryPoint(topicPartition),
+      logStartOffset: home.logStart(topicPartition),
+      wasCleanlyClosed: home.wasCleanlyClosed,
+      keptWrites: home.keptWrites,
+      wasCompacted: home.cleanerOffset(topicPartition) !== undefined,
+      onTruncation: async (lastSegmentOffset, recoveryPoint, logStartOffset) => {
+        if ((home.cleanerOffset(topicPartition) ?? 0) > lastSegmentOffset) {
+          await home.setCleanerOffset(topicPartition, lastSegmentOffset);
+        }
+        await home.lowerRecoveryPoint(topicPartition, recoveryPoint, () => recoveryPoints(this.#options.logsIn(home)));
+        await home.lowerLogStart(topicPartition, logStartOffset);
+      },
+      tailBudget: this.#tailBudget,
+      indexCache: this.#indexCache,
+      openFiles: this.#openFiles,
+      writes: this.#writesTo(home),
+      room: rooms?.get(home.path),
+      onStorageFailure: (error) => this.#options.onStorageFailure(home, error),
+      ...(producerIdExpirationMs === undefined ? {} : { producerIdExpirationMs: producerIdExpirationMs() }),
+    });
+    // Restores the high watermark. A follower serves nothing above it, so it must not start from 0. Set before the next
+    // checkpoint is written, which would store 0.
+    log.updateHighWatermark(home.highWatermark(topicPartition) ?? 0);
+    // The dir may have failed meanwhile.
+    if (home.isOffline) log.takeOffline();
+    return log;
+  }
+
+  #writesTo(home: LogDirectory): DiskWrites {
+    const known = this.#writes.get(home);
+    if (known !== undefined) return known;
+    const created = new DiskWrites(this.#options.clock);
+    this.#writes.set(home, created);
+    return created;
+  }
+}
+
+export function pathOf(tp: TopicPartition, home: LogDirectory): string {
+  return `${home.path}/${logDirectoryName(tp)}`;
+}
+
+export function recoveryPoints(logs: readonly Log[]): OffsetEntry[] {
+  return logs.map((log) => ({ ...log.topicPartition, offset: log.recoveryPointCheckpoint }));
+}
+
+export function logStarts(logs: readonly Log[]): OffsetEntry[] {
+  return logs.flatMap(({ topicPartition, logStartCheckpoint: offset }) =>
+    offset === undefined ? [] : [{ ...topicPartition, offset }],
+  );
+}

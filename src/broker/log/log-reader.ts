@@ -1,0 +1,250 @@
+/** Reads a log by offset, from memory, a segment or remote storage, and by timestamp. */
+import { KafkaError } from '../../../protocol/errors.ts';
+import type { BatchView } from '../../../protocol/records/batch.ts';
+import type { FileRegion } from '../../../protocol/wire/message-part.ts';
+import { isOfFileSystem } from '../../common/platform/files/file-system.ts';
+import type { Executor } from '../../common/platform/workers/executor.ts';
+import { runElsewhere, tryHere } from './decompression.ts';
+import type { FetchData, Isolation, ReadLimits } from './fetch-data.ts';
+import type { LogState } from './log-state.ts';
+import type { SearchedSegment } from './remote-part.ts';
+import { locateBatches } from './segments/locate-batches.ts';
+import type { Segment } from './segments/segment.ts';
+import { abortedBetween } from './segments/transaction-index.ts';
+import { type FoundRecord, timeLookup } from './time-lookup.ts';
+
+export interface OffsetAtTimestamp extends FoundRecord {
+  /** −1 if unknown. */
+  readonly leaderEpoch: number;
+}
+
+/** Smaller reads go through memory: finding the end and waiting for the sending would take longer. */
+const SMALLEST_REGION_BYTES = 128 * 1024;
+
+export class LogReader {
+  readonly #log: LogState;
+  readonly #executor: Executor | undefined;
+
+  /** @param executor searches large compressed batches. Default: the event loop */
+  constructor(log: LogState, executor: Executor | undefined) {
+    this.#log = log;
+    this.#executor = executor;
+  }
+
+  /** See `Log.read`. */
+  async read(from: number, limits: ReadLimits): Promise<FetchData> {
+    const inMemory = this.readNow(from, limits);
+    if (inMemory !== undefined) return inMemory;
+    this.#checkReadable();
+    const { name, logStartOffset, logEndOffset } = this.#log;
+    if (from < logStartOffset || from > logEndOffset) {
+      const message = `offset ${from} of ${name} is outside ${logStartOffset} to ${logEndOffset}`;
+      throw new KafkaError('OFFSET_OUT_OF_RANGE', message);
+    }
+    if (from < this.#log.localStartOffset) return this.#log.requireRemote().read(from, limits);
+    const bound = this.#bound(limits.isolation);
+    const segment = this.#log.segments.floor(from)?.[1];
+    const tail = this.#log.tail.read(from, bound, limits.maxBytes, limits.minOneMessage);
+    const data = await (tail === undefined
+      ? this.#readSegments(from, bound, limits)
+      : this.#withAborted(tail.records, tail.sizeInBytes, from, tail.nextOffset));
+    // A segment that was deleted or compacted meanwhile no longer tells which of its records were aborted.
+    const isOutdated = limits.isolation === 'lastStable' && this.#log.segments.floor(from)?.[1] !== segment;
+    return isOutdated ? this.read(from, limits) : data;
+  }
+
+  /** As `read`, but synchronous. `undefined` if a file must be read or the read will be refused. */
+  readNow(from: number, { maxBytes, minOneMessage, isolation }: ReadLimits): FetchData | undefined {
+    const { isReadable, localStartOffset, logEndOffset } = this.#log;
+    if (!isReadable || from < localStartOffset || from > logEndOffset) return undefined;
+    const bound = this.#bound(isolation);
+    const abortedTransactions = isolation === 'lastStable' ? [] : null;
+    if (from >= bound) return { records: [], sizeInBytes: 0, nextOffset: from, abortedTransactions };
+    if (abortedTransactions !== null && this.#mayHaveAborted(from)) return undefined;
+    const tail = this.#log.tail.read(from, bound, maxBytes, minOneMessage);
+    if (tail === undefined) return undefined;
+    const { records, sizeInBytes, nextOffset } = tail;
+    return { records, sizeInBytes, nextOffset, abortedTransactions };
+  }
+
+  /** Only batches that end below it are returned. */
+  #bound(isolation: Isolation): number {
+    if (isolation === 'logEnd') return this.#log.logEndOffset;
+    return isolation === 'highWatermark' ? this.#log.highWatermark : this.#log.lastStableOffset;
+  }
+
+  /** Whether there may be aborted transactions that a reader from `from` on must know. */
+  #mayHaveAborted(from: number): boolean {
+    for (const segment of this.#log.segments.values(this.#log.segments.floor(from)?.[0])) {
+      if (segment.hasTransactions) return true;
+    }
+    return false;
+  }
+
+  async #readSegments(from: number, bound: number, limits: ReadLimits): Promise<FetchData> {
+    const { maxBytes, minOneMessage, isolation } = limits;
+    let segment = (this.#log.segments.floor(from) ?? this.#log.segments.first())?.[1];
+    while (segment !== undefined) {
+      this.#checkReadable();
+      if (limits.mayStayInFile === true && maxBytes >= SMALLEST_REGION_BYTES) {
+        const located = await this.#locate(segment, from, bound, limits);
+        if (located !== undefined) return located;
+      }
+      const read = await this.#orFail(segment.read(from, bound, maxBytes, minOneMessage, this.#log.tail.buffers));
+      if (read !== undefined) {
+        const { records, nextOffset } = read;
+        const buffers = records.length === 0 ? [] : [records];
+        if (isolation === 'lastStable') return this.#withAborted(buffers, records.length, from, nextOffset);
+        return { records: buffers, sizeInBytes: records.length, nextOffset, abortedTransactions: null };
+      }
+      // If the segment was compacted or deleted meanwhile, its successors may have gone with it.
+      if (this.#log.segments.get(segment.baseOffset) !== segment) return this.read(from, limits);
+      segment = this.#log.segments.higher(segment.baseOffset)?.[1];
+    }
+    const abortedTransactions = isolation === 'lastStable' ? [] : null;
+    return { records: [], sizeInBytes: 0, nextOffset: from, abortedTransactions };
+  }
+
+  /** Only for records below the high watermark, which are never truncated and rewritten. */
+  async #locate(segment: Segment, from: number, bound: number, limits: ReadLimits): Promise<FetchData | undefined> {
+    if (!segment.isSendable) return undefined;
+    const committed = Math.min(bound, this.#log.highWatermark);
+    const found = await this.#orFail(locateBatches(segment, from, committed, SMALLEST_REGION_BYTES, limits.maxBytes));
+    if (found === undefined) return undefined;
+    const { position, sizeInBytes, nextOffset } = found;
+    const region: FileRegion = {
+      length: sizeInBytes,
+      fill: (piece, at) => {
+        this.#checkReadable();
+        try {
+          return segment.fill(piece, position + at)?.catch((error) => this.#rethrow(error));
+        } catch (error) {
+          return this.#rethrow(error);
+        }
+      },
+      sendTo: (socket, at, bytes) => (this.#log.isReadable ? segment.send(socket, position + at, bytes) : 0),
+    };
+    if (limits.isolation !== 'lastStable') {
+      return { records: [], region, sizeInBytes, nextOffset, abortedTransactions: null };
+    }
+    return { ...(await this.#withAborted([], sizeInBytes, from, nextOffset)), region };
+  }
+
+  async #withAborted(buffers: Buffer[], sizeInBytes: number, from: number, to: number): Promise<FetchData> {
+    const base = this.#log.segments.floor(from)?.[0];
+    const aborted = await this.#orFail(abortedBetween(this.#log.segments.values(base), from, to));
+    const abortedTransactions = aborted.map(({ producerId, firstOffset }) => ({ producerId, firstOffset }));
+    return { records: buffers, sizeInBytes, nextOffset: to, abortedTransactions };
+  }
+
+  offsetForTimestamp(timestamp: number | bigint): Promise<OffsetAtTimestamp | null> {
+    return this.#orFail(this.#searchTimestamp(timestamp));
+  }
+
+  async #searchTimestamp(timestamp: number | bigint): Promise<OffsetAtTimestamp | null> {
+    const { logStartOffset } = this.#log;
+    const roughly = notAfter(timestamp);
+    for (const segment of this.#eachSegment()) {
+      if ((await segment.largestTimestamp()).timestamp < roughly) continue;
+      const before = await segment.withIndexes(({ times }) => times.lookup(roughly).offset);
+      const position = await segment.startFor(Math.max(before, logStartOffset));
+      for await (const located of segment.scan(position)) {
+        for (const { batch } of located) {
+          if (batch.maxTimestamp < roughly || batch.lastOffset < logStartOffset) continue;
+          const found = await this.#findIn(batch, timestamp, logStartOffset);
+          if (found !== undefined) return this.#answer(batch, found);
+        }
+      }
+    }
+    return null;
+  }
+
+  offsetOfMaxTimestamp(): Promise<OffsetAtTimestamp | null> {
+    return this.#orFail(this.#searchMaxTimestamp());
+  }
+
+  async #searchMaxTimestamp(): Promise<OffsetAtTimestamp | null> {
+    const { logStartOffset } = this.#log;
+    let holder: SearchedSegment | undefined;
+    // Records without a timestamp have −1, and are found if there are no others.
+    let max = Number.NEGATIVE_INFINITY;
+    for (const segment of this.#eachSegment()) {
+      const { timestamp } = await segment.largestTimestamp();
+      if (timestamp > max) {
+        max = timestamp;
+        holder = segment;
+      }
+    }
+    if (holder === undefined) return null;
+    const { offset } = await holder.largestTimestamp();
+    this.#checkReadable();
+    const indexed = await holder.withIndexes(({ times }) => times.lookup(max).offset);
+    const position = await holder.startFor(Math.max(offset, indexed));
+    for await (const located of holder.scan(position)) {
+      for (const { batch } of located) {
+        if (batch.maxTimestamp < max || batch.lastOffset < logStartOffset) continue;
+        const found = await this.#findIn(batch, batch.exactMaxTimestamp, 0);
+        if (found !== undefined) return this.#answer(batch, found);
+      }
+    }
+    return null;
+  }
+
+  async #findIn(batch: BatchView, timestamp: number | bigint, minOffset: number): Promise<FoundRecord | undefined> {
+    const maxRecordBytes = this.#log.config.maxDecompressedMessageBytes;
+    const input = { records: batch.bytes(), timestamp, minOffset, maxRecordBytes };
+    if (this.#executor === undefined || batch.compression === 'none') return timeLookup.run(input).found;
+    const here = tryHere(timeLookup, input);
+    if (here !== undefined) return here.found;
+    try {
+      return (await runElsewhere(timeLookup, input, this.#executor, this.#log.closeSignal)).found;
+    } catch (error) {
+      this.#checkReadable();
+      throw error;
+    }
+  }
+
+  /** The remote segments, then the local ones. */
+  *#eachSegment(): Generator<SearchedSegment> {
+    const log = this.#log;
+    const remote = log.logStartOffset < log.localStartOffset ? log.requireRemote().segments() : [];
+    for (const segment of [...remote, ...log.segments.values()]) {
+      this.#checkReadable();
+      yield segment;
+    }
+  }
+
+  /** Check before each segment. If the log was closed meanwhile, its files would be opened again. */
+  #checkReadable(): void {
+    if (!this.#log.isReadable) throw this.#log.refusal();
+  }
+
+  async #orFail<T>(reading: Promise<T>): Promise<T> {
+    try {
+      return await reading;
+    } catch (error) {
+      return this.#rethrow(error);
+    }
+  }
+
+  #rethrow(error: unknown): never {
+    throw isDiskTrouble(error) ? this.#log.fail(error, 'read from') : error;
+  }
+
+  #answer(batch: BatchView, { offset, timestamp }: FoundRecord): OffsetAtTimestamp {
+    const { partitionLeaderEpoch } = batch;
+    const leaderEpoch = partitionLeaderEpoch >= 0 ? partitionLeaderEpoch : (this.#log.epochs.epochFor(offset) ?? -1);
+    return { offset, timestamp, leaderEpoch };
+  }
+}
+
+/** Indexes and batches store the nearest number, which can be slightly too high or too low beyond 2^53. */
+function notAfter(timestamp: number | bigint): number {
+  const nearest = Number(timestamp);
+  return Number.isSafeInteger(nearest) ? nearest : nearest - Math.abs(nearest) * Number.EPSILON;
+}
+
+/** Excludes files that were deleted during the read, and a lack of descriptors. */
+function isDiskTrouble(error: unknown): boolean {
+  return isOfFileSystem(error) && !['ENOENT', 'EMFILE', 'ENFILE'].includes(error.code);
+}

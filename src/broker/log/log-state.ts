@@ -1,0 +1,449 @@
+/**
+ * The state that the parts of a log share (appending, reading, shortening): offsets, segments, producers and epochs,
+ * and how they are written to disk. Only `Log` passes it on.
+ */
+import { setMaxListeners } from 'node:events';
+import { dirname } from 'node:path';
+import { type ErrorName, KafkaError } from '../../../protocol/errors.ts';
+import type { OrderedMap } from '../../common/collections/ordered-map.ts';
+import type { WriteBatch } from '../../common/platform/files/write-batch.ts';
+import { systemRandom } from '../../common/platform/random.ts';
+import { encodeProducerSnapshot } from './appends/producer-snapshot.ts';
+import type { ProducerState } from './appends/producer-state.ts';
+import { offsetOfKept, segmentFileName } from './directories/file-names.ts';
+import { LeaderEpochCheckpoint } from './leader-epoch-checkpoint.ts';
+import type { LeaderEpochs } from './leader-epochs.ts';
+import type { LogConfig } from './log-config.ts';
+import type { LoadedLog } from './log-loader.ts';
+import type { LogOptions } from './log-options.ts';
+import { PartitionMetadataFile } from './partition-metadata-file.ts';
+import { copyDamaged } from './recovery/damage.ts';
+import type { RemotePart } from './remote-part.ts';
+import { Segment } from './segments/segment.ts';
+import type { LogStorage } from './segments/segment-files.ts';
+import { TailBudget, TailCache } from './tail-cache.ts';
+
+export class LogState {
+  readonly name: string;
+  readonly storage: LogStorage;
+  readonly metadataFile: PartitionMetadataFile;
+  readonly segments: OrderedMap<number, Segment>;
+  readonly producers: ProducerState;
+  readonly epochs: LeaderEpochs;
+  readonly snapshots: Set<number>;
+  readonly tail: TailCache;
+  config: LogConfig;
+  active: Segment;
+  /** The first of all records, local or remote. */
+  logStartOffset: number;
+  remote: RemotePart | undefined;
+  /** The end of written records. */
+  logEndOffset: number;
+  /** The end including records that are being written. `epochs` and `producers` also go this far. */
+  nextOffset: number;
+  highWatermark: number;
+  recoveryPoint: number;
+  /** The epoch of the current leader, as set by `Log.beginEpoch`. Appends of earlier epochs are refused. */
+  leaderEpoch = -1;
+  /** Increases at the beginning and at the end of a truncation. */
+  truncations = 0;
+  lastFlushMs: number;
+  damagedFrom: number | undefined;
+  readonly hasLostRecords: boolean;
+  life: 'open' | 'closed' | 'deleted' | 'failed' = 'open';
+  /** See `Log.watchAppends`. */
+  onAppended: (bytes: number, messages: number) => void = () => {};
+  readonly #options: LogOptions;
+  readonly #background = new Set<Promise<void>>();
+  readonly #removals = new Set<{ cancel(): void }>();
+  /** Removed from the log, but not yet deleted. */
+  readonly #doomed = new Set<Segment>();
+  /** Sealed segments whose index files are not durable yet, the oldest first. */
+  readonly #sealing = new Set<Segment>();
+  #closeController: AbortController | undefined;
+  #flushing: Promise<void> = Promise.resolve();
+  readonly #epochCheckpoint: LeaderEpochCheckpoint;
+  /** Everything was written for a clean stop. */
+  #isComplete = false;
+  /** True at first, since an earlier process may not have flushed it. */
+  #isDirectoryDirty = true;
+  #isNameSynced = false;
+
+  constructor(options: LogOptions, loaded: LoadedLog) {
+    const { storage } = loaded;
+    const { topic, partition } = options.topicPartition;
+    this.name = `${topic}-${partition}`;
+    this.#options = options;
+    const isTopicIdSynced = options.wasCleanlyClosed === true && options.isNew !== true;
+    this.metadataFile = new PartitionMetadataFile(storage, options.topicId, isTopicIdSynced);
+    this.storage = storage;
+    this.config = options.config;
+    this.segments = loaded.segments;
+    this.active = loaded.segments.last()![1];
+    this.producers = loaded.producers;
+    this.epochs = loaded.epochs;
+    this.snapshots = loaded.snapshots;
+    this.logStartOffset = loaded.logStartOffset;
+    this.logEndOffset = loaded.logEndOffset;
+    this.nextOffset = loaded.logEndOffset;
+    this.highWatermark = this.localStartOffset;
+    this.recoveryPoint = loaded.recoveryPoint;
+    this.lastFlushMs = options.clock.now();
+    this.damagedFrom = loaded.damagedFrom;
+    this.hasLostRecords = loaded.hasLostRecords;
+    this.#epochCheckpoint = new LeaderEpochCheckpoint(loaded.epochs, storage, loaded.areEpochsDirty);
+    this.tail = new TailCache(options.tailBudget ?? new TailBudget());
+  }
+
+  /** The first record on this broker's disk. Above `logStartOffset` only in a tiered log. */
+  get localStartOffset(): number {
+    return this.config.tiering === null
+      ? this.logStartOffset
+      : Math.max(this.logStartOffset, this.segments.first()![0]);
+  }
+
+  requireRemote(): RemotePart {
+    if (this.remote !== undefined) return this.remote;
+    const why = 'this broker has not opened it: it is starting, or samsa.remote.storage is not set';
+    throw new KafkaError('REPLICA_NOT_AVAILABLE', `old records of ${this.name} are in remote storage, and ${why}`);
+  }
+
+  /** The end for `lastStable` readers: the first record of an open transaction, or the high watermark. */
+  get lastStableOffset(): number {
+    const unstable = this.producers.firstUnstableOffset();
+    if (unstable === undefined || unstable >= this.highWatermark) return this.highWatermark;
+    return Math.max(unstable, this.logStartOffset);
+  }
+
+  // Segments
+
+  async activate(): Promise<void> {
+    await this.metadataFile.sync();
+    if (this.active.sizeInBytes === 0) this.#isDirectoryDirty = true;
+    await this.active.activate(this.#preallocateBytes);
+  }
+
+  /** `preallocate`: the initial size of a new segment's file. */
+  get #preallocateBytes(): number {
+    return this.config.preallocate ? this.config.segmentBytes : 0;
+  }
+
+  /** Seals the active segment and begins a new one at `baseOffset`. There must be no staged batches. */
+  async roll(baseOffset: number): Promise<void> {
+    const old = this.active;
+    const { segmentJitterMs, segmentMs } = this.config;
+    const random = this.#options.random ?? systemRandom;
+    const created = new Segment({
+      storage: this.storage,
+      baseOffset,
+      createdMs: this.#options.clock.now(),
+      rollJitterMs: segmentJitterMs > 0 ? Math.floor(random.float() * Math.min(segmentJitterMs, segmentMs)) : 0,
+    });
+    // Flush now. After a crash, a lost end of this segment could not be distinguished from a gap left by compaction.
+    if (this.config.cleanupPolicy.has('compact') || this.#options.wasCompacted === true) await this.flushTo(baseOffset);
+    // Left by a truncation that a crash interrupted.
+    await created.use(async (file) => {
+      if ((await file.size()) > 0) await file.truncate(0);
+    });
+    await created.activate(this.#preallocateBytes);
+    if (!old.isActive) await old.activate();
+    // Must happen before anything after it is acknowledged: recovery takes zeros in a sealed segment for a damaged
+    // end.
+    await old.trim();
+    old.seal();
+    this.#sealing.add(old);
+    this.segments.set(baseOffset, created);
+    this.active = created;
+    this.#isDirectoryDirty = true;
+    this.producers.advanceTo(baseOffset);
+    const snapshot = this.takeSnapshot();
+    const seal = async (): Promise<void> => {
+      await Promise.all([old.writeIndexes(true), snapshot(true)]);
+      this.#isDirectoryDirty = true;
+      await this.flushTo(baseOffset);
+      this.#sealing.delete(old);
+    };
+    this.inBackground('roll', seal);
+    this.#options.logger.debug({ log: this.name, baseOffset, sealedBytes: old.sizeInBytes }, 'rolled a new segment');
+  }
+
+  /**
+   * Removes segments from the log at once, and deletes their files after `file.delete.delay.ms`, because readers may
+   * still use them.
+   */
+  async removeSegments(segments: readonly Segment[]): Promise<void> {
+    for (const segment of segments) this.segments.delete(segment.baseOffset);
+    await Promise.all(segments.map((segment) => segment.changeSuffix('.deleted')));
+    for (const segment of segments) {
+      const timer = this.#options.clock.after(this.config.fileDeleteDelayMs, () => {
+        this.#removals.delete(timer);
+        this.#doomed.delete(segment);
+        this.inBackground('remove segments of', () => segment.remove());
+      });
+      this.#removals.add(timer);
+      this.#doomed.add(segment);
+    }
+  }
+
+  /**
+   * Replaces `old` with `cleaned`, which is complete and flushed and has the same base offset. Readers switch at once.
+   * A crash between two steps leaves the old or the new segments (`completeSwap`).
+   */
+  async replaceSegments(cleaned: Segment, old: readonly Segment[]): Promise<void> {
+    await cleaned.changeSuffix('.swap');
+    const removed = this.removeSegments(old);
+    this.segments.set(cleaned.baseOffset, cleaned);
+    this.tail.dropBefore(this.segments.higher(cleaned.baseOffset)![0]);
+    await removed;
+    await cleaned.changeSuffix('');
+    await this.storage.fs.syncDirectory(this.storage.directory);
+    const merged = new Set(old.map(({ baseOffset }) => baseOffset));
+    merged.delete(cleaned.baseOffset);
+    await this.removeSnapshots((at) => merged.has(at));
+  }
+
+  /**
+   * Flushes a truncation before anything is written after it. Otherwise a power failure could leave a mixture of both.
+   */
+  async syncTruncation(): Promise<void> {
+    await this.active.sync();
+    await this.storage.fs.syncDirectory(this.storage.directory);
+    await this.#epochCheckpoint.write(this.logEndOffset);
+  }
+
+  /** The log was truncated to `offset`, so lost records from there on will come from the leader. */
+  async forgetDamage(offset: number): Promise<void> {
+    if (this.damagedFrom === undefined) return;
+    const { fs, directory } = this.storage;
+    for (const { name } of await fs.list(directory)) {
+      if ((offsetOfKept(name, '.damaged') ?? -1) >= offset) await fs.remove(`${directory}/${name}`);
+    }
+    if (this.damagedFrom >= offset) this.damagedFrom = undefined;
+  }
+
+  async inheritDamage({ damagedFrom, storage }: LogState): Promise<void> {
+    this.damagedFrom = damagedFrom;
+    if (damagedFrom !== undefined) await copyDamaged(storage, this.storage.directory);
+  }
+
+  /** Captures the producer state, and returns a function that writes it. Does nothing if it was written already. */
+  takeSnapshot(): (sync: boolean) => Promise<void> {
+    if (!this.#lacksSnapshot) return async () => {};
+    const offset = this.producers.endOffset;
+    const bytes = encodeProducerSnapshot(this.producers.entries());
+    this.snapshots.add(offset);
+    return (sync) =>
+      this.storage.fs.writeFile(`${this.storage.directory}/${segmentFileName(offset, '.snapshot')}`, bytes, { sync });
+  }
+
+  get #lacksSnapshot(): boolean {
+    const { endOffset } = this.producers;
+    return endOffset > this.logStartOffset && !this.snapshots.has(endOffset);
+  }
+
+  async removeSnapshots(goes: (offset: number) => boolean): Promise<void> {
+    for (const offset of [...this.snapshots].filter(goes)) {
+      this.snapshots.delete(offset);
+      await this.storage.fs.remove(`${this.storage.directory}/${segmentFileName(offset, '.snapshot')}`);
+    }
+  }
+
+  // Flushing
+
+  /**
+   * The recovery point to store. A start trusts the indexes of all segments before it. So it stays below the end of a
+   * segment until its index files are durable, even if all records are (ADR 0021).
+   */
+  get recoveryPointCheckpoint(): number {
+    if (this.#isComplete) return this.recoveryPoint;
+    const [segment = this.active] = this.#sealing;
+    if (segment === this.active && segment.areIndexesWritten) return this.recoveryPoint;
+    const end = this.segments.higher(segment.baseOffset)?.[0] ?? this.logEndOffset;
+    return Math.min(this.recoveryPoint, Math.max(segment.baseOffset, end - 1));
+  }
+
+  /** Writes the active segment's indexes and trims its file. Nothing can be appended afterwards. */
+  async sealActive(sync: boolean): Promise<void> {
+    const { active } = this;
+    if (!active.isActive) return;
+    active.seal();
+    await active.writeIndexes(sync);
+    await active.trim();
+  }
+
+  /** Whether a clean stop has something to write. */
+  get needsCleanStop(): boolean {
+    const isFlushed = this.logEndOffset <= this.recoveryPoint && this.metadataFile.isSynced;
+    return (
+      this.active.isActive ||
+      this.#lacksSnapshot ||
+      !isFlushed ||
+      this.#epochCheckpoint.pending(this.logEndOffset) !== undefined
+    );
+  }
+
+  /**
+   * Writes all that a start after a clean stop relies on: records, the active segment's indexes, and a snapshot at the
+   * log's end, also for a log that was only recovered. All of it is durable before the clean stop is marked.
+   * @param batch flushes the files later. Without it they are durable when this returns
+   */
+  async writeForCleanStart(batch?: WriteBatch): Promise<void> {
+    this.life = 'closed';
+    await this.settle();
+    if (this.needsCleanStop) {
+      const sync = batch === undefined;
+      await Promise.all([this.sealActive(sync), this.takeSnapshot()(sync)]);
+      if (batch === undefined) {
+        this.#isDirectoryDirty = true;
+        await this.flushTo(this.logEndOffset);
+      } else {
+        await this.#epochCheckpoint.write(this.logEndOffset, (path, text) => batch.replaceFile(path, text));
+        this.recoveryPoint = this.logEndOffset;
+      }
+    }
+    this.#isComplete = true;
+  }
+
+  flushTo(offset: number): Promise<void> {
+    const flushed = this.#flushing.then(() => this.#flushNow(offset));
+    // The next flush waits for this one even if it fails. The caller handles the failure.
+    this.#flushing = flushed.catch(() => {});
+    return flushed;
+  }
+
+  /** Truncates the log between flushes. Otherwise a running flush would report removed records as durable. */
+  betweenFlushes(cut: () => Promise<void>): Promise<void> {
+    const done = this.#flushing.then(cut);
+    // The caller handles the failure.
+    this.#flushing = done.catch(() => {});
+    return done;
+  }
+
+  async #flushNow(offset: number): Promise<void> {
+    if (this.life === 'failed') throw this.refusal();
+    // The log may have been truncated since the flush was requested.
+    const end = Math.min(offset, this.logEndOffset);
+    try {
+      if (end > this.recoveryPoint) {
+        const from = this.segments.floor(this.recoveryPoint)?.[0];
+        for (const segment of [...this.segments.values(from, end)]) await segment.sync();
+      }
+      await this.#syncNames();
+      await this.#epochCheckpoint.write(this.logEndOffset);
+    } catch (error) {
+      throw this.fail(error, 'flush');
+    }
+    this.lastFlushMs = this.#options.clock.now();
+    this.recoveryPoint = Math.max(this.recoveryPoint, end);
+  }
+
+  /**
+   * File names must be durable before their content counts as flushed. The first time this includes the log's own
+   * directory and the topic id.
+   */
+  async #syncNames(): Promise<void> {
+    if (!this.#isDirectoryDirty) return;
+    this.#isDirectoryDirty = false;
+    const { fs, directory } = this.storage;
+    if (!this.#isNameSynced) {
+      this.#isNameSynced = true;
+      await this.metadataFile.sync();
+      await fs.syncDirectory(dirname(directory));
+    }
+    await fs.syncDirectory(directory);
+  }
+
+  // Life
+
+  /** Another log on the same disk failed. This log refuses everything from now on. */
+  takeOffline(): void {
+    if (this.life === 'open') this.leave('failed');
+  }
+
+  /** Closes the log at once, without regard to waiting work. */
+  leave(life: 'closed' | 'failed'): void {
+    this.life = life;
+    this.#closeController?.abort();
+  }
+
+  /** Readers of a deleted log may continue. */
+  get isReadable(): boolean {
+    return this.life === 'open' || this.life === 'deleted';
+  }
+
+  /** Aborted by `leave`. Cancels the preparation of appends. */
+  get closeSignal(): AbortSignal {
+    if (this.#closeController === undefined) {
+      this.#closeController = new AbortController();
+      // There is a listener for each waiting append.
+      setMaxListeners(0, this.#closeController.signal);
+    }
+    return this.#closeController.signal;
+  }
+
+  async release(): Promise<void> {
+    for (const timer of this.#removals) timer.cancel();
+    this.#removals.clear();
+    this.tail.clear();
+    await Promise.all([...this.segments.values(), ...this.#doomed].map((segment) => segment.close()));
+  }
+
+  async settle(): Promise<void> {
+    while (this.#background.size > 0) await Promise.all(this.#background);
+    await this.#flushing;
+  }
+
+  /** Resolves when current background work has ended, mainly the writing of index files. */
+  async backgroundDone(): Promise<void> {
+    await Promise.all([...this.#background]);
+  }
+
+  inBackground(what: string, run: () => Promise<void>): void {
+    const task = run()
+      .catch((error) => void this.fail(error, what))
+      .finally(() => void this.#background.delete(task));
+    this.#background.add(task);
+  }
+
+  /**
+   * A write, flush or rename failed. The log's content is uncertain, so the log stops, as Kafka takes the directory
+   * offline.
+   */
+  fail(error: unknown, what: string): KafkaError {
+    if (error instanceof KafkaError) return error;
+    const cause = error instanceof Error ? error.message : String(error);
+    const failure = new KafkaError(
+      'KAFKA_STORAGE_ERROR',
+      `cannot ${what} ${this.name} in ${this.storage.directory}: ${cause}`,
+      {
+        cause: error,
+      },
+    );
+    if (this.life !== 'failed') {
+      this.leave('failed');
+      this.#options.logger.error(
+        { log: this.name, err: error },
+        `${failure.message}; the log refuses all reads and writes`,
+      );
+      this.#options.onStorageFailure?.(failure);
+    }
+    return failure;
+  }
+
+  /** A listener threw after an append. The log itself has not failed. */
+  onListenerError(error: unknown): void {
+    this.#options.logger.error({ log: this.name, err: error }, 'a listener threw after an append; the log continues');
+  }
+
+  refusal(): KafkaError {
+    const [error, what] = REFUSALS[this.life];
+    return new KafkaError(error, `${this.name} ${what}`);
+  }
+}
+
+const REFUSALS: Record<'open' | 'closed' | 'deleted' | 'failed', readonly [ErrorName, string]> = {
+  open: ['UNKNOWN_SERVER_ERROR', 'is open'],
+  closed: ['NOT_LEADER_OR_FOLLOWER', 'is closed'],
+  deleted: ['UNKNOWN_TOPIC_OR_PARTITION', 'was deleted'],
+  failed: ['KAFKA_STORAGE_ERROR', 'is offline after a failure of its disk; see the broker log'],
+};

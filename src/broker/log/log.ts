@@ -1,0 +1,451 @@
+/**
+ * The log of a partition: appending as leader or follower, reading at an isolation level, truncation and retention. It
+ * never moves its high watermark itself and knows nothing of requests. Kafka's `UnifiedLog`.
+ */
+
+import type { WriteBatch } from '../../common/platform/files/write-batch.ts';
+import {
+  Appender,
+  type AppendInfo,
+  type AppendListener,
+  type AppendOrigin,
+  type FollowerAppend,
+  type LeaderAppend,
+  type PendingAppend,
+} from './appends/appender.ts';
+import { DiskWrites } from './appends/disk-writes.ts';
+import { mayNeedPreparation, Preparation } from './appends/preparation.ts';
+import type { ProducerState } from './appends/producer-state.ts';
+import { CompactableLog } from './compaction/compactable-log.ts';
+import type { DiskRoom } from './directories/disk-space.ts';
+import type { TopicPartition } from './directories/file-names.ts';
+import type { FetchData, ReadLimits } from './fetch-data.ts';
+import type { LogConfig } from './log-config.ts';
+import { type LoadedLog, loadLog } from './log-loader.ts';
+import { DEFAULT_PRODUCER_ID_EXPIRATION_MS, type LogOptions } from './log-options.ts';
+import { LogReader, type OffsetAtTimestamp } from './log-reader.ts';
+import { LogShortener } from './log-shortener.ts';
+import { LogState } from './log-state.ts';
+import { renameDirectory } from './segments/segment-files.ts';
+import { TieredLog } from './tiered-log.ts';
+import { WorkQueue } from './work-queue.ts';
+
+export type { AppendInfo, AppendListener, AppendOrigin } from './appends/appender.ts';
+export type { TransactionRules } from './appends/producer-checks.ts';
+export type { TransactionalBatch, Verification, VerificationListener } from './appends/verification.ts';
+export type { TopicPartition } from './directories/file-names.ts';
+export type { FetchData, Isolation, ReadLimits } from './fetch-data.ts';
+export type { LogOptions } from './log-options.ts';
+export type { OffsetAtTimestamp } from './log-reader.ts';
+
+export class Log {
+  readonly topicPartition: TopicPartition;
+  readonly compactable: CompactableLog;
+  readonly tiered: TieredLog;
+  readonly #options: LogOptions;
+  readonly #state: LogState;
+  readonly #reader: LogReader;
+  readonly #shortener: LogShortener;
+  readonly #queue: WorkQueue<PendingAppend>;
+  /** The log that has replaced this one. */
+  #successor: Log | undefined;
+
+  /** Loads the log in an existing directory. Creates no files before the first append. */
+  static async open(options: LogOptions): Promise<Log> {
+    const log = new Log(options, await loadLog(options));
+    // The last records survived the end of the process, but maybe not yet a power failure. With `flush.messages`, they
+    // must be durable before they are served. If the disk fails, the log is returned offline.
+    if (log.logEndOffset - log.recoveryPoint >= options.config.flushMessages) await log.flush().catch(() => {});
+    return log;
+  }
+
+  private constructor(options: LogOptions, loaded: LoadedLog) {
+    this.topicPartition = options.topicPartition;
+    this.#options = options;
+    this.#state = new LogState(options, loaded);
+    this.#reader = new LogReader(this.#state, options.executor);
+    this.#shortener = new LogShortener(this.#state, options);
+    const writes = options.writes ?? new DiskWrites(options.clock);
+    const appender = new Appender(this.#state, options.clock, writes, options.room);
+    this.compactable = new CompactableLog(this.#state, (run) => this.#alone('compact', run));
+    this.tiered = new TieredLog(this.#state, this.#shortener, options, (what, run) => this.#alone(what, run));
+    this.#queue = new WorkQueue((appends) => {
+      const successor: Log | undefined = this.#successor;
+      if (successor === undefined) return appender.appendAll(appends);
+      for (const append of appends) successor.#enqueue(append);
+      return undefined;
+    }, writes.schedule);
+  }
+
+  get directory(): string {
+    return this.#state.storage.directory;
+  }
+
+  /** In Kafka's text form; the zero uuid if the log has none yet. */
+  get topicId(): string {
+    return this.#state.metadataFile.topicId;
+  }
+
+  get config(): LogConfig {
+    return this.#state.config;
+  }
+
+  get logStartOffset(): number {
+    return this.#state.logStartOffset;
+  }
+
+  /** The first record on this broker's disk. Those from `logStartOffset` up to it are in remote storage. */
+  get localStartOffset(): number {
+    return this.#state.localStartOffset;
+  }
+
+  get logEndOffset(): number {
+    return this.#state.logEndOffset;
+  }
+
+  get highWatermark(): number {
+    return this.#state.highWatermark;
+  }
+
+  /** The end for `lastStable` readers: the first record of an open transaction, or the high watermark. */
+  get lastStableOffset(): number {
+    return this.#state.lastStableOffset;
+  }
+
+  /** All records below it are on disk, even if the machine fails. */
+  get recoveryPoint(): number {
+    return this.#state.recoveryPoint;
+  }
+
+  /** The recovery point to store. It can be lower, because a start would trust indexes that are not durable yet. */
+  get recoveryPointCheckpoint(): number {
+    return this.#state.recoveryPointCheckpoint;
+  }
+
+  /** The log start to store. Undefined if the log is not tiered, and the name of its first segment tells the start. */
+  get logStartCheckpoint(): number | undefined {
+    return this.#shortener.logStartCheckpoint;
+  }
+
+  /** Increases at the beginning and at the end of a truncation. */
+  get truncations(): number {
+    return this.#state.truncations;
+  }
+
+  /** The first records that damage of the disk has turned into an empty batch. Undefined after a truncation below. */
+  get damagedFrom(): number | undefined {
+    return this.#state.damagedFrom;
+  }
+
+  /** Whether the start found damage, so that this replica is not in sync, whatever the last stop has promised. */
+  get hasLostRecords(): boolean {
+    return this.#state.hasLostRecords;
+  }
+
+  get sizeInBytes(): number {
+    let size = 0;
+    for (const segment of this.#state.segments.values()) size += segment.sizeInBytes;
+    return size;
+  }
+
+  get segmentCount(): number {
+    return this.#state.segments.size;
+  }
+
+  get room(): DiskRoom | undefined {
+    return this.#options.room;
+  }
+
+  /** The disk failed, so the log refuses everything. */
+  get isOffline(): boolean {
+    return this.#state.life === 'failed';
+  }
+
+  get isClosed(): boolean {
+    return this.#state.life !== 'open';
+  }
+
+  /** The wall-clock time of the last flush, for `flush.ms`. */
+  get lastFlushMs(): number {
+    return this.#state.lastFlushMs;
+  }
+
+  /** Moves the high watermark within the log. On a follower it may decrease. */
+  updateHighWatermark(offset: number): void {
+    this.#state.highWatermark = Math.min(Math.max(offset, this.#state.localStartOffset), this.#state.logEndOffset);
+    this.#state.producers.onHighWatermark(this.#state.highWatermark);
+  }
+
+  // Appending
+
+  /** Calls `listener` after each write, before its appends are acknowledged. */
+  watchAppends(listener: (bytes: number, messages: number) => void): void {
+    this.#state.onAppended = listener;
+  }
+
+  /**
+   * Checks batches, sets their offsets and leader epoch, and appends them. The log owns `records` from now on. Clients
+   * append one batch at a time, coordinators and the raft leader any number. Appends are written in the order of the
+   * calls; waiting ones share a write.
+   * @param listener gets a `KafkaError` if the append is refused: NOT_LEADER_OR_FOLLOWER if a later epoch began before
+   * the write, or an `InvalidRecordError` with the invalid records
+   */
+  startAppend(records: Buffer, options: LeaderAppend, listener: AppendListener): void {
+    this.#append(records, options, listener);
+  }
+
+  /** `startAppend` as a promise. */
+  appendAsLeader(records: Buffer, options: LeaderAppend): Promise<AppendInfo> {
+    return new Promise((appended, refused) => this.#append(records, options, { appended, refused }));
+  }
+
+  /**
+   * Appends batches unchanged, with the leader's offsets and epochs. Ignores an incomplete batch at the end, and
+   * everything from the first batch of a later epoch than `leaderEpoch` on.
+   * @param leaderEpoch the epoch in which the batches were fetched; omit it to accept all epochs, as in a copy of a log
+   * @returns rejects with NOT_LEADER_OR_FOLLOWER if a later epoch began before the write
+   */
+  appendAsFollower(records: Buffer, leaderEpoch = Number.POSITIVE_INFINITY): Promise<AppendInfo> {
+    const source = { leaderEpoch, origin: 'replication' } as const;
+    return new Promise((appended, refused) => this.#append(records, source, { appended, refused }));
+  }
+
+  /** Resolves when all appends and other changes so far are completed. */
+  settled(): Promise<void> {
+    return new Promise((resolve) => this.#queue.step(resolve));
+  }
+
+  #append(records: Buffer, source: LeaderAppend | FollowerAppend, listener: AppendListener): void {
+    if (this.#successor !== undefined) {
+      this.#successor.#append(records, source, listener);
+      return;
+    }
+    const isOpen = this.#state.life === 'open';
+    const preparation =
+      source.origin === 'replication' || !isOpen ? undefined : this.#prepare(records, source.origin, listener);
+    this.#enqueue({ records, source, preparation, listener });
+  }
+
+  #enqueue(append: PendingAppend): void {
+    if (this.#successor !== undefined) this.#successor.#enqueue(append);
+    else if (this.#state.life !== 'open') append.listener.refused(this.#state.refusal());
+    else this.#queue.append(append, append.preparation?.done);
+  }
+
+  #prepare(records: Buffer, origin: AppendOrigin, sender: AppendListener): Preparation | undefined {
+    const { config, name } = this.#state;
+    const { executor, clock } = this.#options;
+    if (executor === undefined || !mayNeedPreparation(records, config)) return undefined;
+    const input = { records, origin, config, nowMs: clock.now(), name };
+    return Preparation.begin(input, { executor, sender, signal: () => this.#state.closeSignal });
+  }
+
+  // Reading
+
+  /**
+   * Returns complete batches from the one that contains `startOffset` on, within the isolation level, from memory or
+   * one segment. With `minOneMessage` the first batch may exceed `maxBytes`.
+   * @returns rejects with OFFSET_OUT_OF_RANGE outside [log start, log end]
+   */
+  read(startOffset: number, options: ReadLimits): Promise<FetchData> {
+    return this.#reader.read(startOffset, options);
+  }
+
+  /** As `read`, but synchronous. `undefined` if a file must be read or the read will be refused. */
+  readNow(startOffset: number, options: ReadLimits): FetchData | undefined {
+    return this.#reader.readNow(startOffset, options);
+  }
+
+  /** The first record at or after `timestamp`; `null` if there is none. */
+  offsetForTimestamp(timestamp: number | bigint): Promise<OffsetAtTimestamp | null> {
+    return this.#reader.offsetForTimestamp(timestamp);
+  }
+
+  /** The first record with the highest timestamp; `null` if there are no records. */
+  offsetOfMaxTimestamp(): Promise<OffsetAtTimestamp | null> {
+    return this.#reader.offsetOfMaxTimestamp();
+  }
+
+  // Leader epochs
+
+  latestEpoch(): number | undefined {
+    return this.#state.epochs.latest?.epoch;
+  }
+
+  /**
+   * The end of an epoch, for OffsetForLeaderEpoch; `null` for an unknown epoch. Includes records that are being
+   * written, since the next epoch begins after them.
+   */
+  endOffsetForEpoch(epoch: number): { leaderEpoch: number; endOffset: number } | null {
+    return this.#state.epochs.endOffsetFor(epoch, this.#state.nextOffset) ?? null;
+  }
+
+  epochForOffset(offset: number): number | undefined {
+    return this.#state.epochs.epochFor(offset);
+  }
+
+  /**
+   * Begins a leader epoch. Queued appends of earlier epochs are refused. A running write, truncation or move is
+   * completed first; an idle log calls `begun` before this returns.
+   *
+   * A leader's epoch starts at the log's end. It is written to the epoch checkpoint with the next flush or at the
+   * close. A follower learns the start from the leader's batches.
+   * @param begun gets the log's end offset. Not called if the log is closed, offline or replaced
+   */
+  beginEpoch(epoch: number, role: 'leader' | 'follower', begun: (endOffset: number) => void = () => {}): void {
+    const state = this.#state;
+    state.leaderEpoch = Math.max(state.leaderEpoch, epoch);
+    this.#queue.step(() => {
+      if (this.#successor !== undefined || state.life !== 'open') return;
+      if (role === 'leader') state.epochs.assign(epoch, state.nextOffset);
+      begun(state.nextOffset);
+    });
+  }
+
+  // Producers
+
+  /** The producers' state at the log's end, including records that are being written. */
+  get producers(): Pick<ProducerState, 'size' | 'entries' | 'beginVerification' | 'oldestTransactionTimestamp'> {
+    return this.#state.producers;
+  }
+
+  removeExpiredProducers(
+    expirationMs = this.#options.producerIdExpirationMs ?? DEFAULT_PRODUCER_ID_EXPIRATION_MS,
+  ): void {
+    this.#state.producers.removeExpired(this.#options.clock.now(), expirationMs);
+  }
+
+  // Shortening
+
+  /** Removes all records from `offset` on, including the whole batch that contains it. */
+  truncateTo(offset: number): Promise<void> {
+    return this.#alone('truncate', () => this.#shortener.truncateTo(offset));
+  }
+
+  /** Removes all records. The next append gets at least `offset`. */
+  truncateFullyAndStartAt(offset: number): Promise<void> {
+    return this.#alone('truncate', () => this.#shortener.startAnew(offset));
+  }
+
+  /**
+   * Moves the log start. Records below it are no longer served.
+   * @throws OFFSET_OUT_OF_RANGE above the high watermark
+   */
+  incrementLogStartOffset(offset: number): void {
+    this.#shortener.incrementLogStartOffset(offset);
+  }
+
+  /** Removes segments beyond the retention limits or below the log start. Returns their number. */
+  deleteOldSegments(): Promise<number> {
+    return this.tiered.deleteOldSegments(true);
+  }
+
+  // Keeping
+
+  /** Stores the topic id in a log that has none. */
+  assignTopicId(topicId: string): Promise<void> {
+    return this.#state.metadataFile.assign(topicId);
+  }
+
+  updateConfig(config: LogConfig): void {
+    this.#shortener.updateConfig(config);
+  }
+
+  /** Flushes everything written so far. */
+  flush(): Promise<void> {
+    return this.#state.flushTo(this.#state.logEndOffset);
+  }
+
+  /** Whether `close` has something to write. */
+  get needsCleanStop(): boolean {
+    return this.#state.needsCleanStop;
+  }
+
+  /**
+   * Closes the log cleanly: writes all state in memory, flushes, and closes the files. May be called repeatedly. After
+   * a failure it only closes.
+   * @param batch flushes the files later, together with those of other logs
+   */
+  async close(batch?: WriteBatch): Promise<void> {
+    const { life } = this.#state;
+    if (life !== 'open' && life !== 'failed') return;
+    try {
+      if (life === 'open') await this.#alone('close', () => this.#state.writeForCleanStart(batch));
+    } finally {
+      await this.#state.release();
+    }
+  }
+
+  /** Closes the files without writing, as a crash would. For logs that are removed immediately. */
+  async abandon(): Promise<void> {
+    this.#state.leave('closed');
+    await this.#state.settle();
+    await this.#state.release();
+  }
+
+  /** Prepares the log for deletion: refuses new work and renames the directory. Readers may continue until `abandon`. */
+  moveAway(directory: string): Promise<void> {
+    return this.#alone('delete', async () => {
+      this.#state.life = 'deleted';
+      await this.#state.settle();
+      await renameDirectory(this.#state.storage, directory);
+    });
+  }
+
+  /** Renames the log's directory. The log stays in use. */
+  rename(directory: string): Promise<void> {
+    return this.#alone('rename', async () => {
+      await this.#state.backgroundDone();
+      await renameDirectory(this.#state.storage, directory);
+    });
+  }
+
+  /** Appends wait while `replace` runs, and then go to the log that it returns. If it rejects, nothing changes. */
+  async handOver(replace: () => Promise<Log>): Promise<void> {
+    let failure: { readonly error: unknown } | undefined;
+    await this.#alone('hand over', async () => {
+      try {
+        this.#successor = await replace();
+      } catch (error) {
+        // The failure may be of another disk than this log's.
+        failure = { error };
+      }
+    });
+    if (failure !== undefined) throw failure.error;
+  }
+
+  /** Makes this copy of a log know which records the log has lost, also after a restart. */
+  inheritDamage(log: Log): Promise<void> {
+    return this.#state.inheritDamage(log.#state);
+  }
+
+  /**
+   * Closes a log after `moveAway` that was not removed yet. Writes its indexes, because Apache Kafka also loads logs
+   * that it is about to delete, and treats a missing index as damage.
+   */
+  async closeMovedAway(): Promise<void> {
+    try {
+      await this.#state.settle();
+      await this.#state.sealActive(false);
+    } finally {
+      await this.abandon();
+    }
+  }
+
+  /** Another log on the same disk failed. This log refuses everything from now on. */
+  takeOffline(): void {
+    this.#state.takeOffline();
+  }
+
+  async #alone<T>(what: string, run: () => Promise<T>): Promise<T> {
+    if (this.#state.life !== 'open') throw this.#state.refusal();
+    return this.#queue.alone(async () => {
+      if (this.#state.life !== 'open') throw this.#state.refusal();
+      try {
+        return await run();
+      } catch (error) {
+        throw this.#state.fail(error, what);
+      }
+    });
+  }
+}

@@ -1,0 +1,192 @@
+/**
+ * Takes damaged parts out of a segment. Valid batches behind a damaged one prove that it is no torn end, and they stay
+ * in the log. An empty batch, as compaction leaves it, has the offsets of the lost records, so that the log has no gap.
+ * The damaged bytes are kept in a `.log.damaged` file beside the segment. See ADR 0043.
+ */
+import { KafkaError } from '../../../../protocol/errors.ts';
+import { BATCH_HEADER_BYTES, BatchView, frameFault, LOG_OVERHEAD_BYTES } from '../../../../protocol/records/batch.ts';
+import { buildBatch } from '../../../../protocol/records/builder.ts';
+import type { File, FileSystem } from '../../../common/platform/files/file-system.ts';
+import { batchFault } from '../appends/batch-fault.ts';
+import { type KeptSuffix, offsetOfKept, segmentFileName } from '../directories/file-names.ts';
+import type { Segment } from '../segments/segment.ts';
+import type { LogStorage } from '../segments/segment-files.ts';
+import { nextValidBatch } from './next-valid-batch.ts';
+
+export interface DamagedPart {
+  readonly position: number;
+  /** Where the next valid batch begins, or the segment ends. */
+  readonly end: number;
+  /** The first lost offset, and the next one that is there. */
+  readonly offset: number;
+  readonly nextOffset: number;
+  /** Of the batch before. */
+  readonly leaderEpoch: number;
+}
+
+/** The place of an invalid batch. */
+export interface DamageAt {
+  readonly position: number;
+  readonly offset: number;
+  readonly leaderEpoch: number;
+}
+
+const MOST_OFFSETS = 2 ** 31 - 1;
+const COPY_BYTES = 1024 ** 2;
+/** No batch is larger. */
+const MOST_TORN_BYTES = 2 ** 30;
+const LENGTH = 8;
+
+/**
+ * The damaged parts from the first invalid batch on. None if no valid batch follows it, so that it may be a torn end.
+ * @param limit the base offset of the next segment; undefined for the last one
+ */
+export async function findDamage(segment: Segment, first: DamageAt, limit: number | undefined): Promise<DamagedPart[]> {
+  const parts: DamagedPart[] = [];
+  const below = limit ?? segment.baseOffset + MOST_OFFSETS;
+  let at = first;
+  while (at.position < segment.sizeInBytes) {
+    const next = await nextValidBatch(segment, at.position, { from: at.offset, below });
+    if (next === undefined) {
+      if (limit !== undefined) parts.push({ ...at, end: segment.sizeInBytes, nextOffset: limit });
+      break;
+    }
+    parts.push({ ...at, end: next.position, nextOffset: next.baseOffset });
+    at = await walkValid(segment, { ...at, position: next.position, offset: next.baseOffset });
+  }
+  return parts;
+}
+
+/** Where the valid batches from `from` on end. */
+async function walkValid(segment: Segment, from: DamageAt): Promise<DamageAt> {
+  let end = from;
+  try {
+    for await (const located of segment.scan(from.position)) {
+      for (const { batch, position } of located) {
+        if (batchFault(batch, end.offset, segment.baseOffset) !== undefined) return end;
+        const { nextOffset, sizeInBytes, partitionLeaderEpoch } = batch;
+        end = { position: position + sizeInBytes, offset: nextOffset, leaderEpoch: partitionLeaderEpoch };
+      }
+    }
+  } catch (error) {
+    if (!(error instanceof KafkaError)) throw error;
+  }
+  return end;
+}
+
+/**
+ * Whether the last bytes of a log can be the beginning of a write that a kill interrupted: the batch is longer than them. If
+ * they have its checksum, it is complete, and its length is damaged.
+ */
+export async function isTornEnd(segment: Segment, position: number): Promise<boolean> {
+  const left = segment.sizeInBytes - position;
+  if (left < BATCH_HEADER_BYTES) return true;
+  const header = Buffer.allocUnsafe(BATCH_HEADER_BYTES);
+  await segment.readInto(header, position);
+  // The rest of a preallocated file.
+  if (header.every((byte) => byte === 0)) return true;
+  if (left > MOST_TORN_BYTES) return false;
+  const bytes = Buffer.allocUnsafe(left);
+  await segment.readInto(bytes, position);
+  if (new BatchView(bytes).sizeInBytes <= left) return false;
+  bytes.writeInt32BE(left - LOG_OVERHEAD_BYTES, LENGTH);
+  return frameFault(bytes, 0) !== undefined || !new BatchView(bytes).isValid();
+}
+
+/** Replaces the parts by empty batches. Returns the files that keep their bytes. */
+export async function takeOut(segment: Segment, storage: LogStorage, parts: readonly DamagedPart[]): Promise<string[]> {
+  const { fs } = storage;
+  const kept: string[] = [];
+  for (const { position, end, offset } of parts) {
+    kept.push(await keepBytes(segment, storage, { position, end, offset, suffix: '.damaged' }));
+  }
+  const path = segment.path('.log');
+  const repaired = `${path}.tmp`;
+  await fs.remove(repaired);
+  const sizeInBytes = await writing(fs, repaired, (target) =>
+    segment.use(async (source) => {
+      let from = 0;
+      let size = 0;
+      for (const part of parts) {
+        size = await copy(source, target, { from, to: part.position, at: size });
+        const lostOffsets = emptyBatch(part);
+        await target.write(lostOffsets, size);
+        size += lostOffsets.reduce((sum, { length }) => sum + length, 0);
+        from = part.end;
+      }
+      return copy(source, target, { from, to: segment.sizeInBytes, at: size });
+    }),
+  );
+  await segment.replace(sizeInBytes, () => fs.rename(repaired, path));
+  await fs.syncDirectory(storage.directory);
+  return kept;
+}
+
+export interface KeptBytes {
+  readonly position: number;
+  readonly end: number;
+  /** Of the first record; part of the file's name. */
+  readonly offset: number;
+  readonly suffix: KeptSuffix;
+}
+
+/** Copies a part of a segment to a file of its own, and returns its path. */
+export async function keepBytes(
+  segment: Segment,
+  { fs, directory }: LogStorage,
+  { position, end, offset, suffix }: KeptBytes,
+): Promise<string> {
+  const first = `${directory}/${segmentFileName(offset, '.log')}${suffix}`;
+  let path = first;
+  for (let count = 2; await fs.exists(path); count++) path = `${first}-${count}`;
+  await writing(fs, path, (target) =>
+    segment.use((source) => copy(source, target, { from: position, to: end, at: 0 })),
+  );
+  return path;
+}
+
+/** Copies the `.damaged` files, by which a start knows that records are missing, to the directory of a log's copy. */
+export async function copyDamaged({ fs, directory }: LogStorage, toDirectory: string): Promise<void> {
+  for (const { name } of await fs.list(directory)) {
+    if (offsetOfKept(name, '.damaged') === undefined) continue;
+    const source = await fs.open(`${directory}/${name}`, { readOnly: true });
+    await writing(fs, `${toDirectory}/${name}`, async (target) =>
+      copy(source, target, { from: 0, to: await source.size(), at: 0 }),
+    ).finally(() => source.close());
+  }
+  await fs.syncDirectory(toDirectory);
+}
+
+function emptyBatch({ offset, nextOffset, leaderEpoch }: DamagedPart): Buffer[] {
+  if (nextOffset === offset) return [];
+  const lastOffsetDelta = nextOffset - offset - 1;
+  return [buildBatch([], { baseOffset: offset, lastOffsetDelta, partitionLeaderEpoch: leaderEpoch })];
+}
+
+async function writing<T>(fs: FileSystem, path: string, write: (file: File) => Promise<T>): Promise<T> {
+  const file = await fs.open(path, { create: true });
+  try {
+    const result = await write(file);
+    await file.sync();
+    return result;
+  } finally {
+    await file.close();
+  }
+}
+
+/** Returns the end of the copied bytes in the target. */
+async function copy(
+  source: File,
+  target: File,
+  { from, to, at }: { readonly from: number; readonly to: number; readonly at: number },
+): Promise<number> {
+  const buffer = Buffer.allocUnsafe(Math.min(COPY_BYTES, to - from));
+  let done = 0;
+  while (from + done < to) {
+    const count = await source.read(buffer, 0, Math.min(buffer.length, to - from - done), from + done);
+    if (count === 0) throw new Error(`${source.path} ends at byte ${from + done}, before ${to}`);
+    await target.write([buffer.subarray(0, count)], at + done);
+    done += count;
+  }
+  return at + done;
+}

@@ -1,0 +1,62 @@
+/** Rebuilds the producer state of a log from its snapshots and batches. */
+import type { OrderedMap } from '../../../common/collections/ordered-map.ts';
+import type { Logger } from '../../../common/platform/logging/logger.ts';
+import { isExpired } from '../appends/producer-entry.ts';
+import { decodeProducerSnapshot } from '../appends/producer-snapshot.ts';
+import type { ProducerState } from '../appends/producer-state.ts';
+import { segmentFileName } from '../directories/file-names.ts';
+import type { Segment } from '../segments/segment.ts';
+import type { LogStorage } from '../segments/segment-files.ts';
+
+export interface RebuildOptions {
+  readonly producers: ProducerState;
+  readonly storage: LogStorage;
+  readonly segments: OrderedMap<number, Segment>;
+  readonly snapshots: Set<number>;
+  readonly logStartOffset: number;
+  readonly offset: number;
+  readonly mayHaveNone: boolean;
+  readonly nowMs: number;
+  readonly producerIdExpirationMs: number;
+  readonly logger: Logger;
+}
+
+/** Rebuilds the producer state up to `offset`. Removes unreadable snapshots. */
+export async function rebuildProducers(options: RebuildOptions): Promise<void> {
+  const { producers, storage, segments, snapshots, logStartOffset, offset, mayHaveNone, nowMs, logger } = options;
+  const usable = [...snapshots].filter((at) => at <= offset && at > logStartOffset).sort((a, b) => b - a);
+  let from: number | undefined;
+  for (const at of usable) {
+    const path = `${storage.directory}/${segmentFileName(at, '.snapshot')}`;
+    const bytes = storage.fs.startup.readFile(path);
+    const entries = bytes === null ? undefined : decodeProducerSnapshot(bytes);
+    if (entries !== undefined) {
+      producers.reset(
+        at,
+        entries.filter((entry) => !isExpired(entry, nowMs, options.producerIdExpirationMs)),
+      );
+      from = at;
+      break;
+    }
+    logger.warn({ path }, 'a producer snapshot is unreadable and was removed');
+    snapshots.delete(at);
+    await storage.fs.remove(path);
+  }
+  if (from === undefined) {
+    producers.reset(mayHaveNone ? offset : logStartOffset);
+    if (mayHaveNone) return;
+    from = logStartOffset;
+  }
+  if (from < offset) {
+    const firstBase = segments.floor(from)?.[0];
+    for (const segment of [...segments.values(firstBase, offset)]) {
+      const position = from > segment.baseOffset ? await segment.positionOf(from) : 0;
+      for await (const located of segment.scan(position)) {
+        for (const { batch } of located) {
+          if (batch.baseOffset >= from && batch.baseOffset < offset) producers.apply(batch);
+        }
+      }
+    }
+  }
+  producers.advanceTo(offset);
+}

@@ -1,0 +1,98 @@
+/** Finds batches in a buffer by their sizes and offsets only. The batches were checked when they were written. */
+import { KafkaError } from '../../../../protocol/errors.ts';
+import { type BatchView, LOG_OVERHEAD_BYTES } from '../../../../protocol/records/batch.ts';
+import { readInt32, readInt64 } from '../../../../protocol/wire/integers.ts';
+
+const LENGTH = 8;
+const MAGIC = 16;
+const LAST_OFFSET_DELTA = 23;
+
+export interface LocatedBatch {
+  readonly batch: BatchView;
+  /** Position in the `.log`. */
+  readonly position: number;
+}
+
+/** The part of a buffer that a reader gets. */
+export interface Cut {
+  readonly start: number;
+  readonly end: number;
+  /** The offset after the last batch, or the requested offset if there is none. */
+  readonly nextOffset: number;
+  /**
+   * Where the search for the first batch stopped. This is beyond the buffer's end if a batch below the offset is
+   * incomplete.
+   */
+  readonly resume: number;
+  /** The size of the first batch at or above the requested offset, even if it did not fit; 0 if there is none. */
+  readonly firstBatchBytes: number;
+}
+
+/** The size of the batch at `at`, whose first 12 bytes must exist. */
+export function batchSizeAt(buffer: Buffer, at: number): number {
+  return LOG_OVERHEAD_BYTES + readInt32(buffer, at + LENGTH);
+}
+
+/** The offset of the batch's first record. For a compressed legacy message it is the last one. */
+export function baseOffsetAt(buffer: Buffer, at: number): number {
+  return readInt64(buffer, at);
+}
+
+/** The last offset of the batch at `at`, whose header must exist. */
+export function lastOffsetAt(buffer: Buffer, at: number): number {
+  const offset = readInt64(buffer, at);
+  return buffer[at + MAGIC]! >= 2 ? offset + readInt32(buffer, at + LAST_OFFSET_DELTA) : offset;
+}
+
+/** The smallest legacy message: magic 0 without key and value. */
+export const SMALLEST_BATCH_BYTES = 26;
+
+/** Whether enough bytes of the batch at `at` are before `end` for `batchSizeAt` and `lastOffsetAt`. */
+export function isHeaderThere(buffer: Buffer, at: number, end = buffer.length): boolean {
+  if (at + SMALLEST_BATCH_BYTES > end) return false;
+  return buffer[at + MAGIC]! < 2 || at + LAST_OFFSET_DELTA + 4 <= end;
+}
+
+/**
+ * The position of the batch that contains `from`, or of the next one. The search begins at `at`, where a batch must
+ * begin. If there is none, returns where the search stopped, which is beyond the buffer's end if a batch is incomplete.
+ * @throws CORRUPT_MESSAGE for an invalid size, with which the search would never end
+ */
+export function startOfBatch(buffer: Buffer, from: number, at = 0): number {
+  let start = at;
+  while (isHeaderThere(buffer, start) && lastOffsetAt(buffer, start) < from) start += checkedSizeAt(buffer, start);
+  return start;
+}
+
+/**
+ * The complete batches from the one that contains `from` (or the next one) to the last that ends below `bound`, within
+ * `maxBytes`. With `minOneMessage` the first batch may be larger.
+ * @throws CORRUPT_MESSAGE as `startOfBatch` does
+ */
+export function cutBatches(buffer: Buffer, from: number, bound: number, maxBytes: number, minOneMessage: boolean): Cut {
+  const start = startOfBatch(buffer, from);
+  let end = Math.min(start, buffer.length);
+  let nextOffset = from;
+  let firstBatchBytes = 0;
+  while (isHeaderThere(buffer, end)) {
+    const lastOffset = lastOffsetAt(buffer, end);
+    if (lastOffset >= bound) break;
+    const size = checkedSizeAt(buffer, end);
+    if (firstBatchBytes === 0) firstBatchBytes = size;
+    if (end + size > buffer.length) break;
+    if (end + size - start > maxBytes && !(minOneMessage && end === start)) break;
+    end += size;
+    nextOffset = lastOffset + 1;
+  }
+  return { start: Math.min(start, buffer.length), end, nextOffset, resume: start, firstBatchBytes };
+}
+
+/** As `batchSizeAt`. Throws CORRUPT_MESSAGE for an invalid size. */
+export function checkedSizeAt(buffer: Buffer, at: number): number {
+  const size = batchSizeAt(buffer, at);
+  if (size >= SMALLEST_BATCH_BYTES) return size;
+  throw new KafkaError(
+    'CORRUPT_MESSAGE',
+    `a batch in the log has a size of ${size} bytes; check its segment with samsa dump-log`,
+  );
+}

@@ -1,0 +1,199 @@
+/**
+ * Limits the number of open `.log` files over all logs, so that 10,000 partitions do not need 10,000 descriptors. Files
+ * are opened when they are used. At the limit, one that was not used recently is closed (second chance). If all are in
+ * use, the next one waits.
+ */
+import { Ring } from '../../../common/collections/ring.ts';
+import type { File } from '../../../common/platform/files/file-system.ts';
+
+interface Handle {
+  readonly file: File;
+  readonly owner: SharedFile;
+  uses: number;
+  wasUsed: boolean;
+  /** Closed after its last use. */
+  isDoomed: boolean;
+}
+
+export class OpenFiles {
+  readonly #maxFiles: number;
+  /** Includes files that are being opened or closed. */
+  #count = 0;
+  #busy = 0;
+  readonly #handles = new Set<Handle>();
+  readonly #waiting = new Ring<() => void>();
+
+  constructor(maxFiles: number) {
+    this.#maxFiles = Math.max(maxFiles, 1);
+  }
+
+  get count(): number {
+    return this.#count;
+  }
+
+  /** @internal Opens a file. `adopt` receives it at once and returns how many uses were waiting. */
+  async open(owner: SharedFile, open: () => Promise<File>, adopt: (handle: Handle) => number): Promise<Handle> {
+    await this.#room();
+    try {
+      const handle: Handle = { file: await open(), owner, uses: 0, wasUsed: true, isDoomed: false };
+      handle.uses = adopt(handle);
+      this.#handles.add(handle);
+      if (handle.uses > 0) this.#busy++;
+      return handle;
+    } catch (error) {
+      this.#count--;
+      this.#wakeOne();
+      throw error;
+    }
+  }
+
+  /** @internal */
+  begin(handle: Handle): void {
+    if (handle.uses++ === 0) this.#busy++;
+    handle.wasUsed = true;
+  }
+
+  /** @internal */
+  end(handle: Handle): void {
+    if (--handle.uses > 0) return;
+    if (handle.isDoomed) {
+      void this.#close(handle);
+      return;
+    }
+    this.#busy--;
+    this.#wakeOne();
+  }
+
+  /** @internal Closes a file, now or after its last use. */
+  async discard(handle: Handle): Promise<void> {
+    if (handle.isDoomed) return;
+    handle.isDoomed = true;
+    this.#handles.delete(handle);
+    if (handle.uses === 0) await this.#close(handle);
+    // `#busy` counts only entries of `#handles`.
+    else this.#busy--;
+  }
+
+  /** Closes a file that is not in use. Returns false if there is none. */
+  async closeIdle(): Promise<boolean> {
+    const idle = this.#idlest();
+    if (idle === undefined) return false;
+    await idle.owner.close();
+    return true;
+  }
+
+  /** Resolves when another file may be opened, because there is room or another one was closed. */
+  async #room(): Promise<void> {
+    while (this.#count >= this.#maxFiles) {
+      const idle = this.#idlest();
+      if (idle !== undefined) {
+        idle.owner.forget(idle);
+        idle.isDoomed = true;
+        this.#handles.delete(idle);
+        await closeFile(idle);
+        return;
+      }
+      await new Promise<void>((resolve) => this.#waiting.push(resolve));
+    }
+    this.#count++;
+  }
+
+  #idlest(): Handle | undefined {
+    for (const handle of this.#handles) {
+      if (this.#busy >= this.#handles.size) return undefined;
+      if (handle.uses === 0 && !handle.wasUsed) return handle;
+      // Moves to the end of the queue. If it is still unused when this loop sees it again, it is closed.
+      handle.wasUsed = false;
+      this.#handles.delete(handle);
+      this.#handles.add(handle);
+    }
+    return undefined;
+  }
+
+  async #close(handle: Handle): Promise<void> {
+    await closeFile(handle);
+    this.#count--;
+    this.#wakeOne();
+  }
+
+  #wakeOne(): void {
+    this.#waiting.shift()?.();
+  }
+}
+
+/** The next flush of the file reports a failure to its log. */
+function closeFile({ file }: Handle): Promise<void> {
+  return file.close().catch(() => {});
+}
+
+/** A file that is open while it is used, and afterwards as long as there is room. */
+export class SharedFile {
+  readonly #files: OpenFiles;
+  readonly #open: () => Promise<File>;
+  #handle: Handle | undefined;
+  #opening: Promise<Handle> | undefined;
+  /** Uses that wait for the opening. */
+  #claims = 0;
+
+  constructor(files: OpenFiles, open: () => Promise<File>) {
+    this.#files = files;
+    this.#open = open;
+  }
+
+  /** For synchronous use; `undefined` if the file is not open. */
+  get current(): File | undefined {
+    if (this.#handle === undefined) return undefined;
+    this.#handle.wasUsed = true;
+    return this.#handle.file;
+  }
+
+  /** Opens the file if necessary, and keeps it open until `run` has finished. */
+  async use<T>(run: (file: File) => Promise<T>): Promise<T> {
+    const handle = await this.#begin();
+    try {
+      return await run(handle.file);
+    } finally {
+      this.#files.end(handle);
+    }
+  }
+
+  /** Closes the file after its current uses. The next use opens it again. */
+  async close(): Promise<void> {
+    const handle = this.#handle ?? (await this.#opening?.catch(() => undefined));
+    if (handle === undefined) return;
+    this.forget(handle);
+    await this.#files.discard(handle);
+  }
+
+  /** @internal */
+  forget(handle: Handle): void {
+    if (this.#handle === handle) this.#handle = undefined;
+  }
+
+  #begin(): Handle | Promise<Handle> {
+    if (this.#handle !== undefined) {
+      this.#files.begin(this.#handle);
+      return this.#handle;
+    }
+    this.#claims++;
+    this.#opening ??= this.#start();
+    return this.#opening;
+  }
+
+  async #start(): Promise<Handle> {
+    try {
+      return await this.#files.open(this, this.#open, (handle) => {
+        const claims = this.#claims;
+        this.#claims = 0;
+        this.#handle = handle;
+        // Later uses, also after a `close`, do not belong to this opening.
+        this.#opening = undefined;
+        return claims;
+      });
+    } catch (error) {
+      this.#claims = 0;
+      this.#opening = undefined;
+      throw error;
+    }
+  }
+}

@@ -1,0 +1,71 @@
+/** Selects segments for deletion by retention: always the oldest ones, and only below the high watermark. */
+import { KafkaError } from '../../../../protocol/errors.ts';
+import type { Segment } from './segment.ts';
+
+export interface RetentionBounds {
+  /** −1 means no limit, as for `retentionBytes`. */
+  readonly retentionMs: number;
+  readonly retentionBytes: number;
+  /** As in Kafka, a tiered segment with records from the future is as old as its file. */
+  readonly isTiered?: boolean;
+  readonly nowMs: number;
+  readonly logStartOffset: number;
+  readonly logEndOffset: number;
+  readonly highWatermark: number;
+}
+
+export async function segmentsToDelete(segments: readonly Segment[], bounds: RetentionBounds): Promise<Segment[]> {
+  const { retentionMs, retentionBytes, logStartOffset, logEndOffset, highWatermark } = bounds;
+  let bytesTooMany = 0;
+  if (retentionBytes >= 0) {
+    bytesTooMany = segments.reduce((sum, { sizeInBytes }) => sum + sizeInBytes, 0) - retentionBytes;
+  }
+  const goes: Segment[] = [];
+  for (const [index, segment] of segments.entries()) {
+    const next = segments[index + 1];
+    if (highWatermark < (next?.baseOffset ?? logEndOffset)) break;
+    if (next === undefined && segment.sizeInBytes === 0) break;
+    const isBelowStart = next !== undefined && next.baseOffset <= logStartOffset;
+    const isTooMuch = bytesTooMany >= segment.sizeInBytes && bytesTooMany > 0;
+    const isTooOld = retentionMs >= 0 && (await isExpired(segment, bounds));
+    if (!isBelowStart && !isTooMuch && !isTooOld) break;
+    bytesTooMany -= segment.sizeInBytes;
+    goes.push(segment);
+  }
+  return goes;
+}
+
+async function isExpired(segment: Segment, { retentionMs, nowMs, isTiered }: RetentionBounds): Promise<boolean> {
+  const timestamp = await segment.retentionTimestamp();
+  if (isTiered === true && timestamp > nowMs) return nowMs - (await segment.lastModifiedMs()) > retentionMs;
+  return nowMs - timestamp > retentionMs && nowMs - (await confirmedTimestamp(segment)) > retentionMs;
+}
+
+/**
+ * The time for retention, compared with the log. A time index has no checksum, and a damaged one must not have valid records
+ * deleted.
+ */
+export async function confirmedTimestamp(segment: Segment): Promise<number> {
+  const { timestamp, offset } = await segment.largestTimestamp();
+  try {
+    if ((await timestampAt(segment, offset)) === timestamp) return await segment.retentionTimestamp();
+    let largest = -1;
+    for await (const located of segment.scan()) {
+      for (const { batch } of located) largest = Math.max(largest, batch.maxTimestamp);
+    }
+    return largest >= 0 ? largest : await segment.lastModifiedMs();
+  } catch (error) {
+    // The log is damaged, too, so there is nothing to compare with.
+    if (!(error instanceof KafkaError)) throw error;
+    return segment.retentionTimestamp();
+  }
+}
+
+/** The highest timestamp of the batch with the offset. */
+async function timestampAt(segment: Segment, offset: number): Promise<number | undefined> {
+  for await (const located of segment.scan(await segment.startFor(offset))) {
+    const found = located.find(({ batch }) => batch.lastOffset >= offset);
+    if (found !== undefined) return found.batch.maxTimestamp;
+  }
+  return undefined;
+}

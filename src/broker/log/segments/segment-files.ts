@@ -1,0 +1,142 @@
+/**
+ * The files of a segment. Their names change during use: with a suffix, while compaction creates it or after it left
+ * the log, and with the log's directory.
+ */
+import { codeOf } from '../../../common/platform/failure.ts';
+import type { FileSystem } from '../../../common/platform/files/file-system.ts';
+import { type SegmentSuffix, segmentFileName, type TransientSuffix } from '../directories/file-names.ts';
+import type { IndexCache } from './index-cache.ts';
+import type { OpenFiles } from './open-files.ts';
+
+/** The directory of a log, and access to its files. It is renamed when the log is deleted. */
+export interface LogStorage {
+  readonly fs: FileSystem;
+  readonly indexes: IndexCache;
+  readonly files: OpenFiles;
+  directory: string;
+  /** Set while the directory is being renamed. `directory` is valid only afterwards. */
+  moving?: Promise<void>;
+  /** By base offset, the segment whose files have the suffix `.deleted` now. */
+  deleted?: Map<number, SegmentFiles>;
+}
+
+/** Renames the directory of a log that stays in use. Code that opens a file waits for the rename. */
+export async function renameDirectory(storage: LogStorage, directory: string): Promise<void> {
+  const renamed = storage.fs.rename(storage.directory, directory).then(() => {
+    storage.directory = directory;
+  });
+  // The caller handles the failure.
+  storage.moving = renamed.catch(() => {});
+  await renamed;
+}
+
+const SUFFIXES = ['.log', '.index', '.timeindex', '.txnindex'] as const;
+
+export class SegmentFiles {
+  readonly storage: LogStorage;
+  readonly baseOffset: number;
+  /** The suffix of the file names while compaction creates the segment or after it left the log. */
+  #suffix: TransientSuffix | '';
+  #renamed: Promise<void> = Promise.resolve();
+  #lastTurn: Promise<unknown> = Promise.resolve();
+
+  constructor(storage: LogStorage, baseOffset: number, suffix: TransientSuffix | '') {
+    this.storage = storage;
+    this.baseOffset = baseOffset;
+    this.#suffix = suffix;
+  }
+
+  path(suffix: SegmentSuffix): string {
+    return `${this.storage.directory}/${segmentFileName(this.baseOffset, suffix)}${this.#suffix}`;
+  }
+
+  /**
+   * Runs changes to the files one after another, so that none is left with an old name. Names that `path` returns in
+   * the same turn are still valid when `change` runs.
+   */
+  inTurn(change: () => Promise<void>): Promise<void> {
+    const changed = this.#lastTurn.then(change);
+    // The caller handles the failure.
+    this.#lastTurn = changed.catch(() => {});
+    return changed;
+  }
+
+  /**
+   * Renames the files, the `.log` first: the completion of an interrupted swap relies on this order. Open files stay
+   * usable.
+   */
+  changeSuffix(suffix: TransientSuffix | ''): Promise<void> {
+    const { fs } = this.storage;
+    const before = SUFFIXES.map((file) => this.path(file));
+    this.#suffix = suffix;
+    if (suffix === '.deleted') this.storage.deleted = (this.storage.deleted ?? new Map()).set(this.baseOffset, this);
+    const after = SUFFIXES.map((file) => this.path(file));
+    this.#renamed = this.inTurn(async () => {
+      for (const [at, path] of before.entries()) if (await fs.exists(path)) await fs.rename(path, after[at]!);
+    });
+    return this.#renamed;
+  }
+
+  remove(): Promise<void> {
+    if (this.#isGone) return Promise.resolve();
+    if (this.#suffix === '.deleted') this.storage.deleted?.delete(this.baseOffset);
+    const paths = SUFFIXES.map((file) => this.path(file));
+    return this.inTurn(async () => {
+      await Promise.all(paths.map((path) => this.storage.fs.remove(path)));
+    });
+  }
+
+  /** The files were removed, or replaced by those of the segment that compaction made of this one. */
+  get #isGone(): boolean {
+    return this.#suffix === '.deleted' && this.storage.deleted?.get(this.baseOffset) !== this;
+  }
+
+  /** Accesses a file by its name. Tries again if the name changed meanwhile. */
+  async at<T>(go: () => Promise<T>): Promise<T> {
+    for (;;) {
+      const renamed = this.#renamed;
+      await renamed;
+      await this.storage.moving;
+      if (this.#isGone) throw Object.assign(new Error(`${this.path('.log')} was deleted`), { code: 'ENOENT' });
+      const { directory } = this.storage;
+      try {
+        return await go();
+      } catch (error) {
+        if (codeOf(error) !== 'ENOENT') throw error;
+        await this.storage.moving;
+        if (renamed === this.#renamed && directory === this.storage.directory) throw error;
+      }
+    }
+  }
+
+  /** Runs `go`, which need not succeed if the files are removed before or meanwhile. */
+  async unlessGone(go: () => Promise<void>): Promise<void> {
+    try {
+      if (!this.#isGone) await go();
+    } catch (error) {
+      if (codeOf(error) !== 'ENOENT' || !this.#isGone) throw error;
+    }
+  }
+
+  /** As `at`; `undefined` if the file does not exist. */
+  async ifThere<T>(go: () => Promise<T>): Promise<T | undefined> {
+    try {
+      return await this.at(go);
+    } catch (error) {
+      if (codeOf(error) === 'ENOENT') return undefined;
+      throw error;
+    }
+  }
+
+  /** When the `.log` was last modified; `undefined` if it does not exist. */
+  async modifiedMs(): Promise<number | undefined> {
+    return (await this.ifThere(() => this.storage.fs.stat(this.path('.log'))))?.modifiedMs;
+  }
+
+  /** Sets the modification time of the files. */
+  async setModifiedMs(modifiedMs: number): Promise<void> {
+    for (const file of ['.log', '.index', '.timeindex'] as const) {
+      await this.storage.fs.setModifiedMs(this.path(file), modifiedMs);
+    }
+  }
+}

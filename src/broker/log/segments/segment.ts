@@ -1,0 +1,449 @@
+/** A segment: a `.log` with batches, which is opened on demand, and its indexes (`segment-index.ts`). */
+import { KafkaError } from '../../../../protocol/errors.ts';
+import { BatchView } from '../../../../protocol/records/batch.ts';
+import type { BufferPool } from '../../../common/collections/buffer-pool.ts';
+import type { File } from '../../../common/platform/files/file-system.ts';
+import type { SegmentSuffix, TransientSuffix } from '../directories/file-names.ts';
+import { type LogConfig, rollAfterMs } from '../log-config.ts';
+import { largestTimestampIn, scanBatches } from './batch-scan.ts';
+import { cutBatches, isHeaderThere, type LocatedBatch, lastOffsetAt, SMALLEST_BATCH_BYTES } from './batch-walk.ts';
+import type { SegmentIndexes } from './index-cache.ts';
+import { SharedFile } from './open-files.ts';
+import { type LogStorage, SegmentFiles } from './segment-files.ts';
+import { type ActiveIndexes, SegmentIndex } from './segment-index.ts';
+import type { TimestampOffset } from './time-index.ts';
+import type { AbortedTransaction, TransactionIndex } from './transaction-index.ts';
+
+/** Reads begin at an index entry, before the requested offset. This much more usually contains the rest. */
+const READ_SLACK_BYTES = 8192;
+const MAX_RELATIVE_OFFSET = 2 ** 31 - 1;
+/** The end of the largest timestamp in a batch header or legacy message. */
+const MAX_TIMESTAMP_END = 43;
+/** The end of the last offset's delta in a batch header. */
+const LAST_OFFSET_END = 27;
+
+export interface SegmentOptions {
+  readonly storage: LogStorage;
+  readonly baseOffset: number;
+  readonly createdMs: number;
+  readonly rollJitterMs?: number;
+  /** For an existing segment. */
+  readonly sizeInBytes?: number;
+  /** Whether there are index files that can be trusted. */
+  readonly hasIndexes?: boolean;
+  /** Whether a `.txnindex` exists. */
+  readonly hasTransactions?: boolean;
+  readonly modifiedMs?: number;
+  readonly suffix?: TransientSuffix;
+}
+
+export interface SegmentRead {
+  readonly records: Buffer;
+  readonly nextOffset: number;
+}
+
+export class Segment {
+  readonly baseOffset: number;
+  readonly #files: SegmentFiles;
+  readonly #index: SegmentIndex;
+  readonly #file: SharedFile;
+  readonly #rollJitterMs: number;
+  readonly #createdMs: number;
+  readonly #modifiedMs: number;
+  /** Whether the `.log` exists. */
+  #isMade: boolean;
+  #isPreallocated = false;
+  #sizeInBytes: number;
+  #stagedBytes: number;
+  #largest: TimestampOffset | undefined;
+  /** Without batches that are being written. */
+  #writtenLargest: TimestampOffset | undefined;
+  #firstTimestamp: number | undefined;
+  #lastIndexedPosition = 0;
+
+  constructor(options: SegmentOptions) {
+    const { storage, baseOffset, createdMs, sizeInBytes = 0 } = options;
+    this.baseOffset = baseOffset;
+    this.#rollJitterMs = options.rollJitterMs ?? 0;
+    this.#createdMs = createdMs;
+    this.#modifiedMs = options.modifiedMs ?? createdMs;
+    this.#sizeInBytes = sizeInBytes;
+    this.#stagedBytes = sizeInBytes;
+    this.#isMade = sizeInBytes > 0;
+    this.#files = new SegmentFiles(storage, baseOffset, options.suffix ?? '');
+    this.#index = new SegmentIndex(this.#files, this, options);
+    this.#file = new SharedFile(storage.files, () => this.#open());
+    if (sizeInBytes === 0) this.#largest = { timestamp: -1, offset: baseOffset };
+  }
+
+  /** The size of written batches, which may be read. */
+  get sizeInBytes(): number {
+    return this.#sizeInBytes;
+  }
+
+  /** Includes batches that are being written: the position of the next one. */
+  get stagedBytes(): number {
+    return this.#stagedBytes;
+  }
+
+  get isActive(): boolean {
+    return this.#index.isActive;
+  }
+
+  /** Whether the index files are up to date and flushed. */
+  get areIndexesWritten(): boolean {
+    return this.#index.isWritten;
+  }
+
+  /** Whether the segment may contain markers of aborted transactions. */
+  get hasTransactions(): boolean {
+    return this.#index.hasTransactions;
+  }
+
+  path(suffix: SegmentSuffix): string {
+    return this.#files.path(suffix);
+  }
+
+  // Appending
+
+  /**
+   * Prepares the segment for appending: creates the file if necessary and loads the indexes into memory.
+   * @param preallocateBytes the initial size of an empty file, filled with zeros until `trim`
+   */
+  async activate(preallocateBytes = 0): Promise<void> {
+    if (this.isActive) return;
+    await this.use(async (file) => {
+      if (preallocateBytes === 0 || this.#stagedBytes > 0) return;
+      await file.truncate(preallocateBytes);
+      this.#isPreallocated = true;
+    });
+    if (this.#stagedBytes > 0) {
+      await this.largestTimestamp();
+      await this.firstBatchTimestamp();
+    }
+    const { offsets } = await this.#index.activate();
+    this.#lastIndexedPosition = offsets.lastPosition;
+  }
+
+  /** Whether a batch with this size, last offset and timestamp needs a new segment. */
+  shouldRoll(batchBytes: number, lastOffset: number, maxTimestamp: number, nowMs: number, config: LogConfig): boolean {
+    const size = this.#stagedBytes;
+    if (lastOffset - this.baseOffset > MAX_RELATIVE_OFFSET) return true;
+    if (size === 0) return false;
+    if (size > config.segmentBytes - batchBytes) return true;
+    const first = this.#firstTimestamp ?? -1;
+    const waitedMs = first >= 0 ? maxTimestamp - first : nowMs - this.#createdMs;
+    if (waitedMs > rollAfterMs(config) - this.#rollJitterMs) return true;
+    const { offsets, times } = this.#index.active;
+    return offsets.isFull(config.segmentIndexBytes) || times.isFull(config.segmentIndexBytes);
+  }
+
+  /** Registers a batch that will be written next. */
+  stage(sizeInBytes: number, lastOffset: number, maxTimestamp: number, indexIntervalBytes: number): void {
+    const { offsets, times } = this.#index.changing;
+    const position = this.#stagedBytes;
+    if (position === 0) this.#firstTimestamp = maxTimestamp;
+    const largest = this.#largest!;
+    if (position === this.#sizeInBytes) this.#writtenLargest = largest;
+    if (maxTimestamp > largest.timestamp) this.#largest = { timestamp: maxTimestamp, offset: lastOffset };
+    if (position - this.#lastIndexedPosition > indexIntervalBytes) {
+      offsets.append(lastOffset, position);
+      times.maybeAppend(this.#largest!.timestamp, this.#largest!.offset);
+      this.#lastIndexedPosition = position;
+    }
+    this.#stagedBytes += sizeInBytes;
+  }
+
+  /** Adds an entry to the active segment's transaction index. */
+  stageAborted(aborted: AbortedTransaction): void {
+    this.#index.changing.transactions.append(aborted);
+  }
+
+  /** Writes on the event loop. Returns false and writes nothing if the file is not open. */
+  writeSync(buffers: readonly Buffer[], position: number): boolean {
+    const file = this.#file.current;
+    file?.writeSync(buffers, position);
+    return file !== undefined;
+  }
+
+  write(buffers: readonly Buffer[], position: number): Promise<void> {
+    return this.use((file) => file.write(buffers, position));
+  }
+
+  /** All staged batches were written and may be read. */
+  publish(): void {
+    this.#sizeInBytes = this.#stagedBytes;
+  }
+
+  /** Ends appending. The indexes stay usable. Call `writeIndexes` afterwards. */
+  seal(): void {
+    this.#index.active.times.maybeAppend(this.#largest!.timestamp, this.#largest!.offset);
+    this.#index.seal();
+  }
+
+  /** `sync` flushes the files. */
+  writeIndexes(sync: boolean): Promise<void> {
+    return this.#index.write(sync);
+  }
+
+  // Reading
+
+  /**
+   * Returns complete batches from the one that contains `from` (or the next one) on, as long as they end below `bound`.
+   * `undefined` if there are none above `from`; no records if they exceed the limits. Rejects with CORRUPT_MESSAGE for
+   * invalid sizes.
+   * @param buffers provides the memory, which the caller owns afterwards
+   */
+  async read(
+    from: number,
+    bound: number,
+    maxBytes: number,
+    minOneMessage: boolean,
+    buffers: BufferPool,
+  ): Promise<SegmentRead | undefined> {
+    let position = await this.startFor(from);
+    let wantBytes = maxBytes + READ_SLACK_BYTES;
+    for (;;) {
+      const size = this.#sizeInBytes;
+      const length = Math.min(size - position, wantBytes);
+      if (length < SMALLEST_BATCH_BYTES) return undefined;
+      const taken = buffers.take(length);
+      const inMemory = this.#file.current?.readNow(taken, position) ?? 0;
+      const buffer = inMemory === length ? taken : await this.#readAt(position, taken, inMemory);
+      const cut = cutBatches(buffer, from, bound, maxBytes, minOneMessage);
+      if (cut.end > cut.start) return { records: buffer.subarray(cut.start, cut.end), nextOffset: cut.nextOffset };
+      buffers.release(buffer);
+      // Not an error if the segment was truncated meanwhile.
+      const isShort = buffer.length < length && size === this.#sizeInBytes;
+      if (isShort || position + cut.resume + cut.firstBatchBytes > size) throw this.#beyondEnd(size);
+      position += cut.resume;
+      if (cut.firstBatchBytes > 0) {
+        const isWhole = cut.start + cut.firstBatchBytes <= buffer.length;
+        if (isWhole || (cut.firstBatchBytes > maxBytes && !minOneMessage))
+          return { records: NOTHING, nextOffset: from };
+        wantBytes = Math.max(maxBytes, cut.firstBatchBytes);
+      } else if (isHeaderThere(buffer, cut.resume)) {
+        return { records: NOTHING, nextOffset: from };
+      } else if (cut.resume === 0) {
+        return undefined;
+      }
+    }
+  }
+
+  /** Fills `buffer` from `position` on. Synchronous if the bytes are in memory. */
+  fill(buffer: Buffer, position: number): Promise<void> | undefined {
+    const done = this.#file.current?.readNow(buffer, position) ?? 0;
+    return done === buffer.length ? undefined : this.#fillRest(buffer, position, done);
+  }
+
+  /** As `File.isSendable`; false if the file is not open. */
+  get isSendable(): boolean {
+    return this.#file.current?.isSendable === true;
+  }
+
+  /**
+   * As `File.sendNow`, but sends nothing during a write. The write may wait for the disk, and on XFS `sendfile` would
+   * wait for it.
+   */
+  send(socket: number, position: number, bytes: number): number {
+    if (this.#stagedBytes > this.#sizeInBytes) return 0;
+    return this.#file.current?.sendNow(socket, position, bytes) ?? 0;
+  }
+
+  async #fillRest(buffer: Buffer, position: number, done: number): Promise<void> {
+    const { length } = await this.#readAt(position, buffer, done);
+    if (length < buffer.length) throw this.#beyondEnd(position + length);
+  }
+
+  #beyondEnd(size: number): KafkaError {
+    return new KafkaError(
+      'CORRUPT_MESSAGE',
+      `a batch reaches beyond the end of ${this.path('.log')}, of ${size} bytes; check it with samsa dump-log`,
+    );
+  }
+
+  /** Fills `buffer` from `position` on. Returns how many bytes were read. */
+  readInto(buffer: Buffer, position: number): Promise<number> {
+    return this.use((file) => file.read(buffer, 0, buffer.length, position));
+  }
+
+  /** The batches from `position` on, as `scanBatches`. */
+  scan(position = 0): AsyncGenerator<LocatedBatch[]> {
+    return scanBatches((at, buffer) => this.#readAt(at, buffer), position, this.#sizeInBytes);
+  }
+
+  /**
+   * Where to begin reading for `offset`, and at most at `limit`: the position of a batch that ends at or below it, or 0. An
+   * index has no checksum, and a damaged entry would hide valid records. So only entries that fit the log are used.
+   */
+  async startFor(offset: number, limit = Number.POSITIVE_INFINITY): Promise<number> {
+    const entryAt = (at: number) =>
+      this.withIndexes(({ offsets }) => (at < offsets.count ? offsets.at(at) : undefined));
+    for (let at = await this.withIndexes(({ offsets }) => offsets.countUpTo(offset, limit)); at > 0; at--) {
+      const entry = await entryAt(at - 1);
+      if (entry === undefined || entry.offset > offset || entry.position > limit) continue;
+      if (await this.#endsAt(entry.position, entry.offset)) return entry.position;
+    }
+    return 0;
+  }
+
+  /** Whether there is a batch at the position that ends with the offset. */
+  async #endsAt(position: number, lastOffset: number): Promise<boolean> {
+    if (position < 0 || position >= this.#sizeInBytes) return false;
+    const header = Buffer.allocUnsafe(Math.min(LAST_OFFSET_END, this.#sizeInBytes - position));
+    const inMemory = this.#file.current?.readNow(header, position) ?? 0;
+    const { length } = inMemory === header.length ? header : await this.#readAt(position, header, inMemory);
+    return isHeaderThere(header, 0, length) && lastOffsetAt(header, 0) === lastOffset;
+  }
+
+  /** The position of the first batch that ends at or above `offset`; the segment's size if there is none. */
+  async positionOf(offset: number): Promise<number> {
+    for await (const located of this.scan(await this.startFor(offset))) {
+      const found = located.find(({ batch }) => batch.lastOffset >= offset);
+      if (found !== undefined) return found.position;
+    }
+    return this.#sizeInBytes;
+  }
+
+  /** The highest timestamp and the last offset of its batch; −1 if no record has a timestamp. */
+  async largestTimestamp(): Promise<TimestampOffset> {
+    if (this.#stagedBytes > this.#sizeInBytes) return this.#writtenLargest!;
+    this.#largest ??= await this.withIndexes(({ times }) => times.last());
+    return this.#largest;
+  }
+
+  /** The time for retention: the highest timestamp, or else the file's modification time. */
+  async retentionTimestamp(): Promise<number> {
+    const { timestamp } = await this.largestTimestamp();
+    return timestamp >= 0 ? timestamp : this.lastModifiedMs();
+  }
+
+  /** When the `.log` was last modified. */
+  async lastModifiedMs(): Promise<number> {
+    return (await this.#files.modifiedMs()) ?? this.#modifiedMs;
+  }
+
+  /** The first batch's highest timestamp; `undefined` in an empty segment. */
+  async firstBatchTimestamp(): Promise<number | undefined> {
+    if (this.#firstTimestamp === undefined && this.#sizeInBytes > 0) {
+      this.#firstTimestamp = new BatchView(await this.#readAt(0, Buffer.allocUnsafe(MAX_TIMESTAMP_END))).maxTimestamp;
+    }
+    return this.#firstTimestamp;
+  }
+
+  /** The offset behind the last batch; the base offset of an empty segment. */
+  async nextOffset(): Promise<number> {
+    let nextOffset = this.baseOffset;
+    const position = await this.withIndexes(({ offsets }) => offsets.lastPosition);
+    for await (const located of this.scan(position)) ({ nextOffset } = located.at(-1)!.batch);
+    return nextOffset;
+  }
+
+  /** As `SegmentIndex.use`. */
+  withIndexes<T>(use: (indexes: SegmentIndexes) => T): Promise<T> {
+    return this.#index.use(use);
+  }
+
+  transactions(): Promise<TransactionIndex> {
+    return this.#index.transactions();
+  }
+
+  /** Makes the segment active, with the state from recovery. */
+  resume(indexes: ActiveIndexes, largest: TimestampOffset, firstTimestamp: number | undefined): void {
+    this.#index.resume(indexes);
+    this.#largest = largest;
+    this.#firstTimestamp = firstTimestamp;
+    this.#lastIndexedPosition = indexes.offsets.lastPosition;
+  }
+
+  /** Replaces the index files after recovery. */
+  async replaceIndexes(indexes: ActiveIndexes, largest: TimestampOffset): Promise<void> {
+    this.#largest = largest;
+    await this.#index.replace(indexes);
+  }
+
+  // Changing
+
+  /** Removes all batches from the one that contains `offset` on. The segment must be active. */
+  async truncateTo(offset: number): Promise<void> {
+    const position = await this.positionOf(offset);
+    await this.truncateAt(position);
+    const { offsets, times, transactions } = this.#index.changing;
+    offsets.truncateTo(offset);
+    times.truncateTo(offset);
+    transactions.truncateTo(offset);
+    this.#lastIndexedPosition = offsets.lastPosition;
+    this.#largest = times.last();
+    if (position === 0) this.#firstTimestamp = undefined;
+    this.#largest = await largestTimestampIn(this.scan(await this.startFor(this.#largest.offset)), this.#largest);
+  }
+
+  /** Truncates the file. */
+  async truncateAt(position: number): Promise<void> {
+    await this.use((file) => {
+      this.#sizeInBytes = Math.min(this.#sizeInBytes, position);
+      this.#stagedBytes = this.#sizeInBytes;
+      this.#isPreallocated = false;
+      return file.truncate(position);
+    });
+  }
+
+  /** Replaces the `.log` by a repaired one. `rename` puts that into its place. */
+  async replace(sizeInBytes: number, rename: () => Promise<void>): Promise<void> {
+    await this.#file.close();
+    await rename();
+    this.#sizeInBytes = sizeInBytes;
+    this.#stagedBytes = sizeInBytes;
+  }
+
+  /** Removes preallocated space that was not used. */
+  async trim(): Promise<void> {
+    if (!this.#isPreallocated) return;
+    await this.use((file) => file.truncate(this.#sizeInBytes));
+    this.#isPreallocated = false;
+  }
+
+  async sync(): Promise<void> {
+    if (this.#isMade) await this.#files.unlessGone(() => this.use((file) => file.sync()));
+  }
+
+  /** Renames the files. Open files stay usable. */
+  changeSuffix(suffix: TransientSuffix | ''): Promise<void> {
+    return this.#files.changeSuffix(suffix);
+  }
+
+  /** Sets the modification time of the files, so that retention treats this segment like the ones it replaces. */
+  setModifiedMs(modifiedMs: number): Promise<void> {
+    return this.#files.setModifiedMs(modifiedMs);
+  }
+
+  async remove(): Promise<void> {
+    await this.close();
+    await this.#files.remove();
+  }
+
+  async close(): Promise<void> {
+    this.#index.forget();
+    await this.#file.close();
+  }
+
+  /** Keeps the file open while `run` uses it. */
+  use<T>(run: (file: File) => Promise<T>): Promise<T> {
+    return this.#file.use(run);
+  }
+
+  async #open(): Promise<File> {
+    const create = !this.#isMade;
+    const file = await this.#files.at(() => this.#files.storage.fs.open(this.path('.log'), { create }));
+    this.#isMade = true;
+    return file;
+  }
+
+  /** Reads from `position` as much as fits. The first `done` bytes are in `buffer` already. */
+  async #readAt(position: number, buffer: Buffer, done = 0): Promise<Buffer> {
+    const count = done + (await this.readInto(buffer.subarray(done), position + done));
+    return count === buffer.length ? buffer : buffer.subarray(0, count);
+  }
+}
+
+const NOTHING = Buffer.alloc(0);

@@ -1,0 +1,110 @@
+/**
+ * A segment's `.timeindex`. For some batches it has the highest timestamp so far (8 bytes) and the batch's last offset
+ * relative to the segment's base (4 bytes), big-endian, both increasing. The bytes in memory are those of the file.
+ */
+import { readInt64, writeInt64 } from '../../../../protocol/wire/integers.ts';
+import { withRoom } from './offset-index.ts';
+
+const ENTRY_BYTES = 12;
+
+export interface TimestampOffset {
+  /** The nearest number beyond 2^53. */
+  readonly timestamp: number;
+  readonly offset: number;
+}
+
+export class TimeIndex {
+  readonly #baseOffset: number;
+  #bytes: Buffer;
+  #count: number;
+
+  constructor(baseOffset: number, bytes: Buffer = Buffer.alloc(0)) {
+    this.#baseOffset = baseOffset;
+    this.#bytes = bytes;
+    this.#count = Math.floor(bytes.length / ENTRY_BYTES);
+  }
+
+  get count(): number {
+    return this.#count;
+  }
+
+  /** The content of the file. */
+  get bytes(): Buffer {
+    return this.#bytes.subarray(0, this.#count * ENTRY_BYTES);
+  }
+
+  /** One entry is reserved for sealing. */
+  isFull(maxBytes: number): boolean {
+    return this.#count >= Math.floor(maxBytes / ENTRY_BYTES) - 1;
+  }
+
+  /** The last entry; timestamp −1 at the base offset if there is none. */
+  last(): TimestampOffset {
+    return this.#count === 0 ? { timestamp: -1, offset: this.#baseOffset } : this.at(this.#count - 1);
+  }
+
+  /** Adds an entry if its timestamp is later than the last one. */
+  maybeAppend(timestamp: number, offset: number): void {
+    if (timestamp <= this.last().timestamp) return;
+    const at = this.#count * ENTRY_BYTES;
+    this.#bytes = withRoom(this.#bytes, at + ENTRY_BYTES);
+    writeInt64(this.#bytes, timestamp, at);
+    this.#bytes.writeInt32BE(offset - this.#baseOffset, at + 8);
+    this.#count++;
+  }
+
+  /** The last entry with a timestamp ≤ `timestamp`; timestamp −1 at the base offset if there is none. */
+  lookup(timestamp: number): TimestampOffset {
+    const count = this.#countWhere((entry) => this.#timestampAt(entry) <= timestamp);
+    return count === 0 ? { timestamp: -1, offset: this.#baseOffset } : this.at(count - 1);
+  }
+
+  /** A copy with memory of its own. */
+  copy(): TimeIndex {
+    return new TimeIndex(this.#baseOffset, Buffer.from(this.bytes));
+  }
+
+  /** Releases the bytes, which must not be used afterwards. */
+  detach(): void {
+    this.#bytes = Buffer.alloc(0);
+    this.#count = 0;
+  }
+
+  /** Removes the entries at or above `offset`. */
+  truncateTo(offset: number): void {
+    this.#count = this.#countWhere((entry) => this.#offsetAt(entry) < offset);
+  }
+
+  /** Whether the entries increase. Damaged files usually do not. */
+  isSane(): boolean {
+    if (this.#bytes.length % ENTRY_BYTES !== 0) return false;
+    if (this.#count === 0) return true;
+    const last = this.#count - 1;
+    if (this.#offsetAt(last) < this.#baseOffset || this.#timestampAt(last) < 0) return false;
+    const timestamp = this.#timestampAt(last);
+    return last === 0 || (this.#timestampAt(last - 1) < timestamp && this.#timestampAt(0) < timestamp);
+  }
+
+  #countWhere(holds: (entry: number) => boolean): number {
+    let low = 0;
+    let high = this.#count;
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if (holds(middle)) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+
+  at(entry: number): TimestampOffset {
+    return { timestamp: this.#timestampAt(entry), offset: this.#offsetAt(entry) };
+  }
+
+  #timestampAt(entry: number): number {
+    return readInt64(this.#bytes, entry * ENTRY_BYTES);
+  }
+
+  #offsetAt(entry: number): number {
+    return this.#baseOffset + this.#bytes.readInt32BE(entry * ENTRY_BYTES + 8);
+  }
+}

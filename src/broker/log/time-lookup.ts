@@ -1,0 +1,60 @@
+/** Finds a record inside a batch by its timestamp. */
+import { allBatches, type BatchView, recordBytes, records } from '../../../protocol/records/batch.ts';
+import { DEFAULT_MAX_DECOMPRESSED_BYTES } from '../../../protocol/records/compression.ts';
+import { RecordCursor } from '../../../protocol/records/record-cursor.ts';
+import { decompression } from './decompression.ts';
+import { checkRecordSizes } from './record-sizes.ts';
+
+export interface FoundRecord {
+  readonly offset: number;
+  /** A bigint if it is beyond 2^53. */
+  readonly timestamp: number | bigint;
+}
+
+export interface TimeLookupInput {
+  /** One batch. */
+  readonly records: Uint8Array;
+  readonly timestamp: number | bigint;
+  /** Earlier records are ignored. */
+  readonly minOffset: number;
+  /** `max.decompressed.message.bytes` */
+  readonly maxRecordBytes: number;
+}
+
+/** The first record at or after `timestamp`. */
+export const timeLookup = decompression(
+  'time-lookup',
+  (input: TimeLookupInput, maxBytes = DEFAULT_MAX_DECOMPRESSED_BYTES): { readonly found: FoundRecord | undefined } => {
+    const { buffer, byteOffset, byteLength } = input.records;
+    const [batch] = allBatches(Buffer.from(buffer, byteOffset, byteLength));
+    return { found: batch!.magic < 2 ? findLegacy(batch!, input, maxBytes) : find(batch!, input, maxBytes) };
+  },
+);
+
+function find(batch: BatchView, input: TimeLookupInput, maxBytes: number): FoundRecord | undefined {
+  const { timestamp, minOffset, maxRecordBytes } = input;
+  const { baseOffset, maxTimestamp } = batch;
+  const common = Number.isSafeInteger(maxTimestamp) ? maxTimestamp : batch.exactMaxTimestamp;
+  const isStamped = batch.timestampType === 'LogAppendTime';
+  const body = recordBytes(batch, maxBytes);
+  checkRecordSizes(batch, body, maxRecordBytes);
+  const cursor = new RecordCursor(batch, body);
+  while (cursor.next()) {
+    const found = isStamped ? common : cursor.timestamp;
+    const offset = baseOffset + cursor.offsetDelta;
+    if (found >= timestamp && offset >= minOffset) return { offset, timestamp: found };
+  }
+  return undefined;
+}
+
+function findLegacy(
+  batch: BatchView,
+  { timestamp, minOffset }: TimeLookupInput,
+  maxDecompressedBytes: number,
+): FoundRecord | undefined {
+  for (const { offset, timestamp: nearest, exactTimestamp } of records(batch, { maxDecompressedBytes })) {
+    const found = exactTimestamp ?? nearest;
+    if (found >= timestamp && offset >= minOffset) return { offset, timestamp: found };
+  }
+  return undefined;
+}

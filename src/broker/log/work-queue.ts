@@ -1,0 +1,105 @@
+/**
+ * A log's work queue. Waiting appends are passed on together, in order. Everything else that changes the log
+ * (truncation, retention, closing) runs exclusively. An append may need preparation elsewhere; later work waits for it.
+ */
+import { Ring } from '../../common/collections/ring.ts';
+
+interface Task {
+  readonly kind: 'task';
+  /** Returns `undefined` if it did not have to wait. */
+  readonly run: () => Promise<void> | undefined;
+}
+
+interface Append<A> {
+  readonly kind: 'append';
+  readonly append: A;
+  /** `undefined` if no preparation is needed. */
+  preparation: Promise<void> | undefined;
+}
+
+export class WorkQueue<A> {
+  readonly #items = new Ring<Append<A> | Task>();
+  readonly #appendAll: (appends: A[]) => Promise<void> | undefined;
+  readonly #schedule: (run: () => void) => void;
+  #isBusy = false;
+
+  /**
+   * @param appendAll appends all given items; returns `undefined` if it did not have to wait; must not fail
+   * @param schedule calls the function that processes the queue: immediately, or later so that more appends can join
+   */
+  constructor(appendAll: (appends: A[]) => Promise<void> | undefined, schedule: (run: () => void) => void) {
+    this.#appendAll = appendAll;
+    this.#schedule = schedule;
+  }
+
+  /** @param preparation must complete before the append is passed on; must not reject */
+  append(append: A, preparation?: Promise<void>): void {
+    const item: Append<A> = { kind: 'append', append, preparation };
+    if (preparation !== undefined) {
+      void preparation.then(() => {
+        item.preparation = undefined;
+      });
+    }
+    this.#items.push(item);
+    this.#start();
+  }
+
+  /** Runs `run` exclusively after all earlier work. */
+  alone<T>(run: () => Promise<T>): Promise<T> {
+    return new Promise((resolve, reject) => {
+      this.#items.push({ kind: 'task', run: () => run().then(resolve, reject) });
+      this.#start();
+    });
+  }
+
+  /** Runs a synchronous step after all earlier work; immediately if the queue is idle. */
+  step(step: () => void): void {
+    if (!this.#isBusy) {
+      step();
+      return;
+    }
+    this.#items.push({
+      kind: 'task',
+      run: () => {
+        step();
+        return undefined;
+      },
+    });
+  }
+
+  #start(): void {
+    if (this.#isBusy) return;
+    this.#isBusy = true;
+    this.#schedule(this.#drain);
+  }
+
+  readonly #drain = (): void => {
+    while (this.#items.length > 0) {
+      const pending = this.#next();
+      if (pending !== undefined) {
+        // This never rejects: appends and tasks report failures to their callers.
+        void pending.then(this.#drain);
+        return;
+      }
+    }
+    this.#isBusy = false;
+  };
+
+  #next(): Promise<void> | undefined {
+    const appends: A[] = [];
+    for (let item = this.#items.at(0); item !== undefined; item = this.#items.at(0)) {
+      if (item.kind === 'task') {
+        if (appends.length > 0) break;
+        this.#items.shift();
+        return item.run();
+      }
+      if (item.preparation !== undefined) {
+        if (appends.length > 0) break;
+        return item.preparation;
+      }
+      appends.push(item.append);
+      this.#items.shift();
+    }
+    return this.#appendAll(appends);
+  }
+}

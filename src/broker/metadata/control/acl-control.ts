@@ -1,0 +1,181 @@
+/** CreateAcls and DeleteAcls, with the checks of Kafka's `AclApis` and `AclControlManager`. */
+import { KafkaError } from '../../../../protocol/errors.ts';
+import { textKey } from '../../../common/collections/safe-keys.ts';
+import { parseAddressRange } from '../../../common/platform/network/address-range.ts';
+import { type Random, randomUuid } from '../../../common/platform/random.ts';
+import { MetadataVersion } from '../features.ts';
+import {
+  type Acl,
+  type AclFilter,
+  AclOperation,
+  AclPermission,
+  aclKey,
+  CLUSTER_NAME,
+  matchesAcl,
+  PatternType,
+  ResourceType,
+} from '../image/acls.ts';
+import type { MetadataImage } from '../image/image.ts';
+import type { MetadataRecord } from '../image/records.ts';
+import { securityRecords } from '../image/security-records.ts';
+import { metadataVersionName } from '../releases.ts';
+import { checkUserRecords, type Decision, RecordWriter } from './decision.ts';
+
+const MOST_REMOVED_AT_ONCE = 10_000;
+/** Limits the work of a DeleteAcls request, and the size of its response. Its first filter is always allowed. */
+const MAX_COMPARISONS = 1_000_000;
+const MAX_MATCHES = 100_000;
+
+/** Returns a result for each ACL: null if it exists now. */
+export function createAcls(
+  state: MetadataImage,
+  random: Random,
+  acls: readonly Acl[],
+): Decision<(KafkaError | null)[]> {
+  const writer = new RecordWriter(state);
+  const known = new Set(Array.from(securityRecords(state).acls.values(), aclKey));
+  const records: MetadataRecord[] = [];
+  const answer = acls.map((acl) => {
+    const error = invalidAcl(acl);
+    if (error !== undefined) return new KafkaError('INVALID_REQUEST', error);
+    const rangeError = invalidRange(acl.host, writer.metadataVersion);
+    if (rangeError !== undefined) return rangeError;
+    const key = aclKey(acl);
+    if (known.has(key)) return null;
+    known.add(key);
+    records.push(writer.write('AccessControlEntryRecord', { id: randomUuid(random), ...acl }));
+    checkUserRecords(records);
+    return null;
+  });
+  return { records, answer };
+}
+
+/** Returns the deleted ACLs for each filter, including those that an earlier filter of the request has deleted. */
+export function deleteAcls(
+  state: MetadataImage,
+  filters: readonly AclFilter[],
+): Decision<(readonly Acl[] | KafkaError)[]> {
+  const writer = new RecordWriter(state);
+  const removed = new Map<string, MetadataRecord>();
+  const candidatesOf = aclIndex([...securityRecords(state).acls]);
+  let comparisons = 0;
+  let matches = 0;
+  const answer = filters.map((filter, index) => {
+    const error = invalidFilter(filter);
+    if (error !== undefined) return new KafkaError('INVALID_REQUEST', error);
+    const candidates = candidatesOf(filter);
+    comparisons += candidates.length;
+    if (index > 0 && comparisons > MAX_COMPARISONS) {
+      throw tooManyFilters(`need more than ${MAX_COMPARISONS} comparisons with ACLs`);
+    }
+    const matching = candidates.filter(([, acl]) => matchesAcl(filter, acl));
+    matches += matching.length;
+    if (index > 0 && matches > MAX_MATCHES) throw tooManyFilters(`have more than ${MAX_MATCHES} matches together`);
+    for (const [id] of matching) {
+      if (!removed.has(id)) removed.set(id, writer.write('RemoveAccessControlEntryRecord', { id }));
+    }
+    if (removed.size > MOST_REMOVED_AT_ONCE) {
+      throw new KafkaError(
+        'INVALID_REQUEST',
+        `Cannot remove more than ${MOST_REMOVED_AT_ONCE} acls in a single delete operation.`,
+      );
+    }
+    return matching.map(([, acl]) => acl);
+  });
+  return { records: [...removed.values()], answer };
+}
+
+function tooManyFilters(problem: string): KafkaError {
+  return new KafkaError(
+    'INVALID_REQUEST',
+    `The filters ${problem}. Send fewer filters per request, or give each a principal or an exact resource name.`,
+  );
+}
+
+type AclEntry = readonly [id: string, acl: Acl];
+
+/** Narrows the ACLs that a filter can match by its principal or name, so that not every filter reads all ACLs. */
+function aclIndex(all: readonly AclEntry[]): (filter: AclFilter) => readonly AclEntry[] {
+  const indexBy = (field: 'principal' | 'resourceName') => {
+    const index = new Map<string, AclEntry[]>();
+    for (const entry of all) {
+      const key = textKey(entry[1][field]);
+      if (index.get(key)?.push(entry) === undefined) index.set(key, [entry]);
+    }
+    return (value: string | null) => (value === null ? all : (index.get(textKey(value)) ?? []));
+  };
+  const [withPrincipal, withName] = [indexBy('principal'), indexBy('resourceName')];
+  return ({ principal, resourceName, patternType }) => {
+    const ofPrincipal = withPrincipal(principal);
+    const ofName = withName(patternType === PatternType.MATCH ? null : resourceName);
+    return ofPrincipal.length < ofName.length ? ofPrincipal : ofName;
+  };
+}
+
+/** Throws `KafkaError` INVALID_REQUEST if the filter contains UNKNOWN. Codes of later Kafka versions match nothing. */
+export function describeAcls(state: MetadataImage, filter: AclFilter): Acl[] {
+  const { resourceType, patternType, operation, permissionType } = filter;
+  if ([resourceType, patternType, operation, permissionType].includes(UNKNOWN)) {
+    throw new KafkaError('INVALID_REQUEST', 'DescribeAclsRequest contains UNKNOWN elements');
+  }
+  return [...securityRecords(state).acls.values()].filter((acl) => matchesAcl(filter, acl));
+}
+
+/** These codes are the same for all four kinds. */
+const UNKNOWN = 0;
+const ANY = 1;
+const RESOURCE_TYPES: readonly number[] = Object.values(ResourceType);
+const PATTERN_TYPES: readonly number[] = Object.values(PatternType);
+const OPERATIONS: readonly number[] = Object.values(AclOperation);
+const PERMISSIONS: readonly number[] = Object.values(AclPermission);
+
+function invalidAcl(acl: Acl): string | undefined {
+  const { resourceType, resourceName, patternType, operation, permissionType, principal, host } = acl;
+  if (resourceType === ResourceType.CLUSTER && resourceName !== CLUSTER_NAME) {
+    return `The only valid name for the CLUSTER resource is ${CLUSTER_NAME}`;
+  }
+  if (resourceName === '') return 'Invalid empty resource name';
+  if (!isOne(ResourceType, resourceType)) return `Invalid resourceType ${nameOf(ResourceType, resourceType)}`;
+  if (patternType !== PatternType.LITERAL && patternType !== PatternType.PREFIXED) {
+    return `Invalid patternType ${nameOf(PatternType, patternType)}`;
+  }
+  if (!isOne(AclOperation, operation)) return `Invalid operation ${nameOf(AclOperation, operation)}`;
+  if (!isOne(AclPermission, permissionType)) {
+    return `Invalid permissionType ${nameOf(AclPermission, permissionType)}`;
+  }
+  if (!principal.includes(':')) {
+    return `Could not parse principal from \`${principal}\` (no colon is present separating the principal type from the principal name)`;
+  }
+  return host === '' ? 'Host pattern cannot be null or empty' : undefined;
+}
+
+function invalidRange(host: string, metadataVersion: number): KafkaError | undefined {
+  if (!host.includes('/')) return undefined;
+  if (metadataVersion < MetadataVersion.ACL_ADDRESS_RANGES) {
+    const needed = metadataVersionName(MetadataVersion.ACL_ADDRESS_RANGES);
+    return new KafkaError(
+      'UNSUPPORTED_VERSION',
+      `CIDR-based ACL host patterns require metadata version ${needed} or higher.`,
+    );
+  }
+  const range = parseAddressRange(host);
+  if (typeof range !== 'string') return undefined;
+  return new KafkaError('INVALID_REQUEST', `Invalid CIDR notation '${host}': ${range}`);
+}
+
+function invalidFilter({ resourceType, patternType, operation, permissionType }: AclFilter): string | undefined {
+  const isKnown = (values: readonly number[], value: number): boolean => value !== 0 && values.includes(value);
+  if (!isKnown(RESOURCE_TYPES, resourceType) || !isKnown(PATTERN_TYPES, patternType)) return 'Unknown patternFilter.';
+  return isKnown(OPERATIONS, operation) && isKnown(PERMISSIONS, permissionType) ? undefined : 'Unknown entryFilter.';
+}
+
+type Codes = Readonly<Record<string, number>>;
+
+/** Whether an ACL may have this code: it is known and does not mean any. */
+function isOne(codes: Codes, code: number): boolean {
+  return code !== ANY && nameOf(codes, code) !== 'UNKNOWN';
+}
+
+function nameOf(codes: Codes, code: number): string {
+  return Object.entries(codes).find(([, each]) => each === code)?.[0] ?? 'UNKNOWN';
+}

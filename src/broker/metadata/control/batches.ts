@@ -1,0 +1,67 @@
+/**
+ * Splits a decision's records into batches for the metadata log, of the same sizes as Kafka's. Uses a transaction if
+ * one batch is not enough.
+ */
+import { KafkaError } from '../../../../protocol/errors.ts';
+import { MetadataVersion } from '../features.ts';
+import type { MetadataImage } from '../image/image.ts';
+import type { MetadataRecord } from '../image/records.ts';
+import { RecordWriter } from './decision.ts';
+
+/** Kafka's limits for a batch of the metadata log. */
+const MAX_BATCH_RECORDS = 10_000;
+const MAX_BATCH_BYTES = 8 * 1024 * 1024;
+/** The maximum overhead of a record: lengths, deltas and attributes. */
+const RECORD_OVERHEAD_BYTES = 32;
+const BATCH_OVERHEAD_BYTES = 128;
+
+/**
+ * Records with `isAtomic` take effect together, in a transaction if necessary (KIP-868). Throws RECORD_LIST_TOO_LARGE
+ * for a record that is too large for any batch; writing it would make the log and the node fail.
+ */
+export function inBatches(
+  records: readonly MetadataRecord[],
+  state: MetadataImage,
+  isAtomic: boolean,
+): readonly (readonly MetadataRecord[])[] {
+  const batches = split(records);
+  return batches.length > 1 && isAtomic ? split(inTransaction(records, state)) : batches;
+}
+
+function inTransaction(records: readonly MetadataRecord[], state: MetadataImage): MetadataRecord[] {
+  const writer = new RecordWriter(state);
+  if (writer.metadataVersion < MetadataVersion.TRANSACTIONS) {
+    throw new KafkaError('POLICY_VIOLATION', 'the request makes more records than one batch of the metadata log holds');
+  }
+  return [
+    writer.write('BeginTransactionRecord', { name: 'large request' }),
+    ...records,
+    writer.write('EndTransactionRecord', {}),
+  ];
+}
+
+function split(records: readonly MetadataRecord[]): MetadataRecord[][] {
+  const batches: MetadataRecord[][] = [];
+  let batch: MetadataRecord[] = [];
+  let size = BATCH_OVERHEAD_BYTES;
+  for (const record of records) {
+    const recordSize = record.frame.length + RECORD_OVERHEAD_BYTES;
+    if (recordSize > MAX_BATCH_BYTES) throw recordTooLarge(recordSize);
+    if (batch.length === MAX_BATCH_RECORDS || (batch.length > 0 && size + recordSize > MAX_BATCH_BYTES)) {
+      batches.push(batch);
+      batch = [];
+      size = BATCH_OVERHEAD_BYTES;
+    }
+    batch.push(record);
+    size += recordSize;
+  }
+  if (batch.length > 0) batches.push(batch);
+  return batches;
+}
+
+function recordTooLarge(sizeBytes: number): KafkaError {
+  return new KafkaError(
+    'RECORD_LIST_TOO_LARGE',
+    `The total record(s) size of ${sizeBytes} exceeds the maximum allowed batch size of ${MAX_BATCH_BYTES}`,
+  );
+}

@@ -1,0 +1,110 @@
+/** AlterClientQuotas, with the checks of Kafka's `ClientQuotaControlManager`. */
+import { KafkaError } from '../../../../protocol/errors.ts';
+import type { AlteredQuotas, QuotaAlteration } from '../controller-requests.ts';
+import { type QuotaEntity, QuotaEntityType, quotaEntityParts, quotaKey } from '../image/client-quotas.ts';
+import type { MetadataImage } from '../image/image.ts';
+import type { MetadataRecord } from '../image/records.ts';
+import { checkUserRecords, type Decision, RecordWriter } from './decision.ts';
+
+const INT_MAX = 2 ** 31 - 1;
+const LONG_MAX = 2 ** 63;
+/** The tolerance for quotas that must be whole numbers. */
+const TOLERANCE = 1e-6;
+
+type QuotaType = 'DOUBLE' | 'INT' | 'LONG';
+
+const USER_AND_CLIENT_QUOTAS: Readonly<Record<string, QuotaType>> = {
+  producer_byte_rate: 'LONG',
+  consumer_byte_rate: 'LONG',
+  request_percentage: 'DOUBLE',
+  controller_mutation_rate: 'DOUBLE',
+};
+const IP_QUOTAS: Readonly<Record<string, QuotaType>> = { connection_creation_rate: 'INT' };
+
+interface QuotaAlterations {
+  readonly alterations: readonly QuotaAlteration[];
+  /** Names of IP entities that are not addresses and cannot be resolved. */
+  readonly unknownHosts: ReadonlySet<string>;
+  readonly validateOnly: boolean;
+}
+
+export function alterClientQuotas(
+  state: MetadataImage,
+  { alterations, unknownHosts, validateOnly }: QuotaAlterations,
+): Decision<AlteredQuotas[]> {
+  const writer = new RecordWriter(state);
+  const records: MetadataRecord[] = [];
+  const answers = new Map<string, AlteredQuotas>();
+  for (const { entity, ops } of alterations) {
+    const key = quotaKey(entity);
+    const hasKeyTwice = new Set(ops.map((op) => op.key)).size < ops.length;
+    // As in Kafka, if an entity occurs twice, the first change is applied and the second one determines the answer.
+    if (answers.has(key) || hasKeyTwice) {
+      const error = new KafkaError('INVALID_REQUEST', `Ignoring duplicate entity ${described(entity)}`);
+      answers.set(key, { entity, error });
+      continue;
+    }
+    const error = invalidAlteration(entity, ops, unknownHosts);
+    answers.set(key, { entity, error: error === undefined ? null : new KafkaError('INVALID_REQUEST', error) });
+    if (error !== undefined) continue;
+    const current = state.clientQuotas.get(key)?.values;
+    for (const { key: quota, value } of ops) {
+      const before = current?.get(quota);
+      if (value === null ? before === undefined : Object.is(before, value)) continue;
+      records.push(
+        writer.write('ClientQuotaRecord', {
+          entity: quotaEntityParts(entity),
+          key: quota,
+          ...(value === null ? { remove: true } : { value }),
+        }),
+      );
+      checkUserRecords(records);
+    }
+  }
+  return { records: validateOnly ? [] : records, answer: [...answers.values()] };
+}
+
+function invalidAlteration(
+  entity: QuotaEntity,
+  ops: QuotaAlteration['ops'],
+  unknownHosts: ReadonlySet<string>,
+): string | undefined {
+  if (entity.size === 0) return 'Invalid empty client quota entity';
+  for (const [type, name] of entity) {
+    if (!Object.values<string>(QuotaEntityType).includes(type)) return `Unhandled client quota entity type: ${type}`;
+    if (name === '') return `Empty ${type} not supported`;
+  }
+  const ip = entity.get(QuotaEntityType.IP);
+  if (ip !== undefined && entity.size > 1) {
+    return 'Invalid quota entity combination, IP entity shouldnot be combined with User or ClientId';
+  }
+  if (typeof ip === 'string' && unknownHosts.has(ip)) return `${ip} is not a valid IP or resolvable host.`;
+  const types = ip === undefined ? USER_AND_CLIENT_QUOTAS : IP_QUOTAS;
+  for (const { key, value } of ops) {
+    const error = value === null ? undefined : invalidValue(types, key, value);
+    if (error !== undefined) return error;
+  }
+  return undefined;
+}
+
+function invalidValue(types: Readonly<Record<string, QuotaType>>, key: string, value: number): string | undefined {
+  if (!Object.hasOwn(types, key)) return `Invalid configuration key ${key}`;
+  if (!Number.isFinite(value)) return `Quota ${key} must be a finite number`;
+  if (value <= 0) return `Quota ${key} must be greater than 0`;
+  switch (types[key]!) {
+    case 'DOUBLE':
+      return undefined;
+    case 'INT':
+      if (value > INT_MAX) return `Proposed value for ${key} is too large for an INT.`;
+      break;
+    case 'LONG':
+      if (value > LONG_MAX) return `Proposed value for ${key} is too large for a LONG.`;
+  }
+  return value % 1 > TOLERANCE ? `${key} cannot be a fractional value.` : undefined;
+}
+
+/** Formats an entity as Kafka does. */
+function described(entity: QuotaEntity): string {
+  const entries = Array.from(entity, ([type, name]) => `${type}=${name}`);
+  return `ClientQuotaEntity(entries={${entries.join(', ')}})`;
+}

@@ -1,0 +1,180 @@
+/** UpdateFeatures (KIP-584, KIP-778), with the checks of Kafka's `FeatureControlManager`. */
+import { KafkaError } from '../../../../protocol/errors.ts';
+import {
+  ELR_VERSION,
+  featureDependencies,
+  isMetadataKeptBy,
+  KRAFT_VERSION,
+  METADATA_VERSION,
+  MetadataVersion,
+  supportedFeatures,
+} from '../features.ts';
+import { ConfigResource, configResource, type MetadataImage, type SupportedFeature } from '../image/image.ts';
+import type { MetadataRecord } from '../image/records.ts';
+import { type Decision, RecordWriter } from './decision.ts';
+import { isElrEnabled, MIN_ISR } from './topic-configs.ts';
+
+/** Kafka's values for `upgradeType`. */
+export const UpgradeType = { UPGRADE: 1, SAFE_DOWNGRADE: 2, UNSAFE_DOWNGRADE: 3 } as const;
+
+export interface FeatureUpdate {
+  readonly feature: string;
+  /** 0 removes the feature. */
+  readonly level: number;
+  readonly upgradeType: number;
+}
+
+export interface FeatureUpdates {
+  /** If a feature occurs several times, the last one counts. */
+  readonly updates: readonly FeatureUpdate[];
+  readonly validateOnly: boolean;
+}
+
+/** Information about the controller's node, for checks and further records. */
+export interface FeatureContext {
+  readonly nodeId: number;
+  /** The current kraft.version. */
+  readonly kraftVersion: number;
+  /** The voters of `controller.quorum.voters`. */
+  readonly staticVoterIds: readonly number[];
+  /** The static `min.insync.replicas`. */
+  readonly minInsyncReplicas: number;
+}
+
+/**
+ * Applies all updates or none. `upgradesQuorum` means that the quorum must first write its own version as control
+ * records. Throws `KafkaError` INVALID_UPDATE_VERSION for the first invalid update.
+ */
+export function updateFeatures(
+  state: MetadataImage,
+  context: FeatureContext,
+  { updates, validateOnly }: FeatureUpdates,
+): Decision<{ readonly upgradesQuorum: boolean }> {
+  const wanted = new Map(updates.map((update) => [update.feature, update]));
+  const proposed = new Map(state.features);
+  for (const { feature, level } of wanted.values()) proposed.set(feature, level);
+  const writer = new RecordWriter(state);
+  const records: MetadataRecord[] = [];
+  for (const update of wanted.values()) {
+    checkUpdate(state, context, update, proposed);
+    const { feature: name, level: featureLevel, upgradeType } = update;
+    if (name !== KRAFT_VERSION) records.push(writer.write('FeatureLevelRecord', { name, featureLevel }));
+    // As in Kafka, writes a record whose offset can be awaited.
+    else if (upgradeType === UpgradeType.UPGRADE) records.push(writer.write('NoOpRecord', {}));
+    if (name === ELR_VERSION) records.unshift(...recordsForElr(state, context, featureLevel));
+  }
+  const upgradesQuorum = !validateOnly && (wanted.get(KRAFT_VERSION)?.level ?? 0) > context.kraftVersion;
+  return { records: validateOnly ? [] : records, answer: { upgradesQuorum } };
+}
+
+function checkUpdate(
+  state: MetadataImage,
+  context: FeatureContext,
+  { feature, level, upgradeType }: FeatureUpdate,
+  proposed: ReadonlyMap<string, number>,
+): void {
+  const invalid = (reason: string): KafkaError =>
+    new KafkaError('INVALID_UPDATE_VERSION', `Invalid update version ${level} for feature ${feature}. ${reason}`);
+  if (!Object.values<number>(UpgradeType).includes(upgradeType)) {
+    throw invalid('The controller does not support the given upgrade type.');
+  }
+  if (level < 0) throw invalid('A feature version cannot be less than 0.');
+  const reason = whyUnsupported(state, context, feature, level);
+  if (reason !== undefined) throw invalid(reason);
+  const current = feature === KRAFT_VERSION ? context.kraftVersion : (state.features.get(feature) ?? 0);
+  if (level < current && upgradeType === UpgradeType.UPGRADE) {
+    throw invalid(
+      "Can't downgrade the version of this feature without setting the upgrade type to either safe or unsafe downgrade.",
+    );
+  }
+  if (level > current && upgradeType !== UpgradeType.UPGRADE) throw invalid("Can't downgrade to a newer version.");
+  if (feature === KRAFT_VERSION) {
+    if (level < current) throw invalid("Can't downgrade the version of this feature.");
+    return;
+  }
+  if (feature === METADATA_VERSION) checkMetadataVersion(current, level, upgradeType);
+  for (const [other, minimum] of featureDependencies(feature, level)) {
+    if ((proposed.get(other) ?? 0) < minimum) {
+      throw invalid(`${feature} could not be set to ${level} because it depends on ${other} level ${minimum}`);
+    }
+  }
+}
+
+function whyUnsupported(
+  state: MetadataImage,
+  { nodeId, staticVoterIds }: FeatureContext,
+  feature: string,
+  level: number,
+): string | undefined {
+  const local = supportedFeatures.find(({ name }) => name === feature);
+  if (local === undefined && level === 0) return `Feature ${feature} not found.`;
+  const otherControllers = [...state.controllers.values()].filter(({ id }) => id !== nodeId);
+  return (
+    outOfRange(`Local controller ${nodeId}`, local, level) ??
+    firstOutOfRange('Broker', state.brokers.values(), feature, level) ??
+    firstOutOfRange('Controller', otherControllers, feature, level) ??
+    firstUnregistered(
+      state,
+      staticVoterIds.filter((id) => id !== nodeId),
+    )
+  );
+}
+
+function firstUnregistered(state: MetadataImage, voterIds: readonly number[]): string | undefined {
+  if ((state.features.get(METADATA_VERSION) ?? 0) < MetadataVersion.CONTROLLER_REGISTRATION) return undefined;
+  const missing = voterIds.find((id) => !state.controllers.has(id));
+  if (missing === undefined) return undefined;
+  return `controller ${missing} has not registered, and may not support this feature`;
+}
+
+function firstOutOfRange(
+  kind: string,
+  nodes: Iterable<{ readonly id: number; readonly features: readonly SupportedFeature[] }>,
+  feature: string,
+  level: number,
+): string | undefined {
+  for (const { id, features } of nodes) {
+    const range = features.find(({ name }) => name === feature);
+    const reason = outOfRange(`${kind} ${id}`, range, level);
+    if (reason !== undefined) return reason;
+  }
+  return undefined;
+}
+
+function outOfRange(who: string, range: SupportedFeature | undefined, level: number): string | undefined {
+  const { minSupportedVersion: min, maxSupportedVersion: max } = range ?? {
+    minSupportedVersion: 0,
+    maxSupportedVersion: 0,
+  };
+  if (level >= min && level <= max) return undefined;
+  return max === 0 ? `${who} does not support this feature.` : `${who} only supports versions ${min}-${max}`;
+}
+
+function checkMetadataVersion(current: number, level: number, upgradeType: number): void {
+  if (level >= current || isMetadataKeptBy(current, level)) return;
+  const reason =
+    upgradeType === UpgradeType.UNSAFE_DOWNGRADE
+      ? 'Unsafe metadata downgrade is not supported in this version.'
+      : 'Refusing to perform the requested downgrade because it might delete metadata information.';
+  throw new KafkaError(
+    'INVALID_UPDATE_VERSION',
+    `Unsupported metadata.version downgrade from ${current} to ${level}. ${reason}`,
+  );
+}
+
+/** With eligible leader replicas (KIP-966), the minimum ISR must exist and be the same for all brokers. */
+function recordsForElr(state: MetadataImage, { minInsyncReplicas }: FeatureContext, level: number): MetadataRecord[] {
+  if (level === 0 || isElrEnabled(state)) return [];
+  const writer = new RecordWriter(state);
+  const records: MetadataRecord[] = [];
+  const set = (resourceName: string, value: string | null): void => {
+    const resourceType = ConfigResource.BROKER;
+    records.push(writer.write('ConfigRecord', { resourceType, resourceName, name: MIN_ISR, value }));
+  };
+  if (!state.configs(ConfigResource.BROKER, '').has(MIN_ISR)) set('', String(minInsyncReplicas));
+  for (const [key, configs] of state.configsByResource) {
+    const { type, name } = configResource(key);
+    if (type === ConfigResource.BROKER && name !== '' && configs.has(MIN_ISR)) set(name, null);
+  }
+  return records;
+}

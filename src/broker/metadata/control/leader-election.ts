@@ -1,0 +1,136 @@
+/**
+ * ElectLeaders (KIP-460): elects the preferred replica, or any replica if there is no leader. The controller does both
+ * periodically, too.
+ */
+import { KafkaError } from '../../../../protocol/errors.ts';
+import type { ControllerConfig } from '../controller-config.ts';
+import { type MetadataImage, NO_LEADER, type PartitionRegistration, type TopicImage } from '../image/image.ts';
+import type { MetadataRecord } from '../image/records.ts';
+import { APART, checkUserRecords, type Decision, OF_A_USER_APART, RecordWriter } from './decision.ts';
+import { partitionsWhere, partitionsWithoutLeader, type TopicPartitionRegistration } from './leader-and-isr.ts';
+import { partitionChange } from './partition-change.ts';
+import { partitionSituation } from './partition-situation.ts';
+import { uncleanElectionEnabled } from './topic-configs.ts';
+
+const ElectionType = { PREFERRED: 0, UNCLEAN: 1 } as const;
+
+/** Kafka's `MAX_ELECTIONS_PER_IMBALANCE`. */
+const MAX_ELECTIONS_PER_ROUND = 1000;
+
+export interface LeaderElection {
+  /** Kafka's value: 0 preferred, 1 unclean. */
+  readonly electionType: number;
+  /** Null means all partitions. */
+  readonly topics: readonly { readonly topic: string; readonly partitions: readonly number[] }[] | null;
+}
+
+export interface TopicElection {
+  readonly topic: string;
+  readonly partitions: readonly { readonly partition: number; readonly error: KafkaError | null }[];
+}
+
+/**
+ * In a request for all partitions, the result leaves out those that already have the wanted leader. Throws
+ * INVALID_REQUEST for an unknown type.
+ */
+export function electLeaders(
+  state: MetadataImage,
+  config: ControllerConfig,
+  { electionType, topics }: LeaderElection,
+): Decision<TopicElection[]> {
+  if (electionType !== ElectionType.PREFERRED && electionType !== ElectionType.UNCLEAN) {
+    throw new KafkaError('INVALID_REQUEST', `Unknown election type ${electionType}`);
+  }
+  const records: MetadataRecord[] = [];
+  const wanted =
+    topics ??
+    Array.from(state.topicsByName.values(), ({ name, partitions }) => ({
+      topic: name,
+      partitions: [...partitions.keys()],
+    }));
+  const answer = wanted.map(({ topic, partitions }) => ({
+    topic,
+    partitions: partitions
+      .map((partition) => {
+        const elected = elect(state, config, electionType, topic, partition);
+        if (elected instanceof KafkaError) return { partition, error: elected };
+        records.push(elected);
+        checkUserRecords(records);
+        return { partition, error: null };
+      })
+      .filter(({ error }) => topics !== null || error?.error !== 'ELECTION_NOT_NEEDED'),
+  }));
+  return { records, answer, writing: OF_A_USER_APART };
+}
+
+/**
+ * Elects the preferred replicas of partitions that others lead. Answers whether more may be left for the next round.
+ */
+export function electPreferredLeaders(state: MetadataImage, config: ControllerConfig): Decision<boolean> {
+  const led = partitionsWhere(state, ({ leader, replicas }) => leader !== replicas[0]);
+  return electionRound(state, config, ElectionType.PREFERRED, led);
+}
+
+/** The same for partitions without a leader, if their topics allow unclean elections. */
+export function electUncleanLeaders(state: MetadataImage, config: ControllerConfig): Decision<boolean> {
+  return electionRound(state, config, ElectionType.UNCLEAN, leaderlessAndUnclean(state, config));
+}
+
+function* leaderlessAndUnclean(state: MetadataImage, config: ControllerConfig): Generator<TopicPartitionRegistration> {
+  for (const found of partitionsWithoutLeader(state)) {
+    if (uncleanElectionEnabled(state, config, found[0].name)) yield found;
+  }
+}
+
+function electionRound(
+  state: MetadataImage,
+  config: ControllerConfig,
+  electionType: number,
+  partitions: Iterable<TopicPartitionRegistration>,
+): Decision<boolean> {
+  const records: MetadataRecord[] = [];
+  for (const [topic, partition] of partitions) {
+    const elected = changeOfLeader(state, config, electionType, topic, partition);
+    if (elected !== undefined) records.push(elected);
+    if (records.length === MAX_ELECTIONS_PER_ROUND) return { records, answer: true, writing: APART };
+  }
+  return { records, answer: false, writing: APART };
+}
+
+function elect(
+  state: MetadataImage,
+  config: ControllerConfig,
+  electionType: number,
+  topicName: string,
+  partitionIndex: number,
+): MetadataRecord | KafkaError {
+  const topic = state.topicsByName.get(topicName);
+  if (topic === undefined) return new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `No such topic as ${topicName}`);
+  const partition = topic.partitions.get(partitionIndex);
+  if (partition === undefined) {
+    return new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `No such partition as ${topicName}-${partitionIndex}`);
+  }
+  const isPreferred = electionType === ElectionType.PREFERRED;
+  if (isPreferred ? partition.leader === partition.replicas[0] : partition.leader !== NO_LEADER) {
+    return new KafkaError('ELECTION_NOT_NEEDED', 'Leader election not needed for topic partition.');
+  }
+  const elected = changeOfLeader(state, config, electionType, topic, partition);
+  if (elected !== undefined) return elected;
+  return isPreferred
+    ? new KafkaError('PREFERRED_LEADER_NOT_AVAILABLE', 'The preferred leader was not available.')
+    : new KafkaError('ELIGIBLE_LEADERS_NOT_AVAILABLE', 'Eligible topic partition leaders are not available.');
+}
+
+function changeOfLeader(
+  state: MetadataImage,
+  config: ControllerConfig,
+  electionType: number,
+  topic: TopicImage,
+  partition: PartitionRegistration,
+): MetadataRecord | undefined {
+  const change = partitionChange({
+    ...partitionSituation(state, config, topic, partition),
+    election: electionType === ElectionType.PREFERRED ? 'preferred' : 'unclean',
+  });
+  return change === undefined ? undefined : new RecordWriter(state).write('PartitionChangeRecord', change);
+}

@@ -1,0 +1,154 @@
+/**
+ * Computes a partition's next state: leader, ISR, eligible leader replicas (KIP-966), and replicas during a
+ * reassignment. Returns a PartitionChangeRecord, or nothing if the partition does not change.
+ */
+import type { Encodable } from '../../../../protocol/schema/table.ts';
+import { MetadataVersion } from '../features.ts';
+import { DirectoryId, NO_LEADER, type PartitionRegistration } from '../image/image.ts';
+import type { metadataRecords } from '../image/records.ts';
+import { type Assignment, completedReassignment } from './reassignment.ts';
+
+type PartitionChange = Encodable<(typeof metadataRecords)['PartitionChangeRecord']>;
+
+const RECOVERING = 1;
+
+/** Whom to elect: only the preferred replica, any in-sync replica, or at worst an out-of-sync one. */
+export type Election = 'preferred' | 'online' | 'unclean';
+
+export interface PartitionSituation {
+  readonly topicId: string;
+  readonly partition: PartitionRegistration;
+  readonly targetIsr: readonly number[];
+  /** Replicas that may have lost acknowledged records. They leave the ELR. */
+  readonly uncleanShutdownReplicas: readonly number[];
+  readonly isAcceptableLeader: (replica: number) => boolean;
+  readonly election: Election;
+  /** The topic's effective `min.insync.replicas`. */
+  readonly minIsr: number;
+  readonly elrEnabled: boolean;
+  readonly metadataVersion: number;
+  /** The wanted replicas. Default: the current ones. */
+  readonly assignment?: Assignment;
+  /** The directory for a new replica of the partition. */
+  readonly defaultDirectory?: (replica: number) => string;
+  /** The recovery state that the leader reports. Default: unchanged. */
+  readonly leaderRecoveryState?: number;
+}
+
+interface Elected {
+  readonly leader: number;
+  readonly unclean: boolean;
+}
+
+export function partitionChange(situation: PartitionSituation): PartitionChange | undefined {
+  const { partition, elrEnabled, metadataVersion } = situation;
+  const wanted = situation.assignment ?? partition;
+  const completed = completedReassignment(wanted, situation.targetIsr);
+  const assignment = completed ?? wanted;
+  const targetIsr = completed?.isr ?? situation.targetIsr;
+  let isr = targetIsr;
+  let elr = eligibleReplicas(situation, assignment.replicas, targetIsr);
+  const { leader, unclean } = elect(situation, assignment.replicas, isr, elr);
+  const leaderChanges = leader !== partition.leader;
+  if (leaderChanges && unclean) {
+    isr = [leader];
+    elr = [];
+  } else if (leaderChanges && elr.includes(leader)) {
+    isr = [leader];
+    elr = elr.filter((replica) => replica !== leader);
+  }
+  // Without ELR, the last member stays in the ISR, so that it can lead again.
+  const isrChanges = !same(isr, partition.isr) && (isr.length > 0 || elrEnabled);
+  const elrChanges = !same(elr, partition.elr);
+  const shrinks = isrChanges && partition.isr.some((replica) => !isr.includes(replica));
+  const needsEpoch =
+    partition.replicas.some((replica) => !assignment.replicas.includes(replica)) ||
+    (shrinks && metadataVersion < MetadataVersion.LEADER_EPOCH_KEPT_ON_ISR_SHRINK);
+  const lastKnownElr = elrEnabled && leaderChanges ? lastKnown(partition, leader) : undefined;
+  const reportedState = situation.leaderRecoveryState ?? partition.leaderRecoveryState;
+  const isRecovering = reportedState === partition.leaderRecoveryState && leaderChanges && unclean;
+  const leaderRecoveryState = isRecovering ? RECOVERING : reportedState;
+  const changes: Omit<PartitionChange, 'topicId' | 'partitionId'> = {
+    ...(isrChanges ? { isr } : {}),
+    ...(leaderChanges || needsEpoch ? { leader } : {}),
+    ...(leaderRecoveryState === partition.leaderRecoveryState ? {} : { leaderRecoveryState }),
+    ...(elrChanges ? { eligibleLeaderReplicas: elr } : {}),
+    ...(lastKnownElr === undefined ? {} : { lastKnownElr }),
+    ...assignmentChanges(situation, assignment),
+  };
+  if (Object.keys(changes).length === 0) return undefined;
+  return { partitionId: partition.partition, topicId: situation.topicId, ...changes };
+}
+
+function assignmentChanges(situation: PartitionSituation, assignment: Assignment): Partial<PartitionChange> {
+  const { partition, metadataVersion } = situation;
+  if (assignment === partition) return {};
+  const { replicas, removingReplicas, addingReplicas } = assignment;
+  const directories = replicas.map(
+    (replica) =>
+      partition.directories[partition.replicas.indexOf(replica)] ??
+      situation.defaultDirectory?.(replica) ??
+      DirectoryId.UNASSIGNED,
+  );
+  const tellsDirectories =
+    metadataVersion >= MetadataVersion.DIRECTORY_ASSIGNMENT && !same(directories, partition.directories);
+  return {
+    ...(tellsDirectories ? { directories } : {}),
+    ...(same(replicas, partition.replicas) ? {} : { replicas }),
+    ...(same(removingReplicas, partition.removingReplicas) ? {} : { removingReplicas }),
+    ...(same(addingReplicas, partition.addingReplicas) ? {} : { addingReplicas }),
+  };
+}
+
+/**
+ * Replicas that left the ISR while it was below min.insync.replicas. They still have all acknowledged records. Apache Kafka also
+ * keeps replicas that were removed by a reassignment. They can never lead, but keep the last leader from it.
+ */
+function eligibleReplicas(
+  situation: PartitionSituation,
+  replicas: readonly number[],
+  targetIsr: readonly number[],
+): readonly number[] {
+  const { partition, minIsr, uncleanShutdownReplicas, elrEnabled } = situation;
+  if (!elrEnabled || targetIsr.length >= minIsr) return [];
+  const candidates = new Set([...partition.elr, ...partition.isr]);
+  return [...candidates]
+    .filter((replica) => replicas.includes(replica) && !targetIsr.includes(replica))
+    .filter((replica) => !uncleanShutdownReplicas.includes(replica))
+    .sort((a, b) => a - b);
+}
+
+function elect(
+  situation: PartitionSituation,
+  replicas: readonly number[],
+  isr: readonly number[],
+  elr: readonly number[],
+): Elected {
+  const { partition, isAcceptableLeader, election, elrEnabled } = situation;
+  const isValid = (replica: number): boolean =>
+    (isr.includes(replica) || (isr.length === 0 && elr.includes(replica))) && isAcceptableLeader(replica);
+  const [preferred] = replicas;
+  if (election === 'preferred' && preferred !== undefined && isValid(preferred)) {
+    return { leader: preferred, unclean: false };
+  }
+  if (isValid(partition.leader)) return { leader: partition.leader, unclean: false };
+  const clean = replicas.find(isValid);
+  if (clean !== undefined) return { leader: clean, unclean: false };
+  const [lastLeader] = partition.lastKnownElr;
+  const lastLeaderMay = elrEnabled && isr.length === 0 && elr.length === 0 && partition.lastKnownElr.length === 1;
+  if (lastLeaderMay && lastLeader !== undefined && isAcceptableLeader(lastLeader)) {
+    return { leader: lastLeader, unclean: true };
+  }
+  const unclean = election === 'unclean' ? replicas.find(isAcceptableLeader) : undefined;
+  return unclean === undefined ? { leader: NO_LEADER, unclean: false } : { leader: unclean, unclean: true };
+}
+
+/** Keeps the last leader until there is a new one. Undefined means no change. */
+function lastKnown({ leader, lastKnownElr }: PartitionRegistration, newLeader: number): readonly number[] | undefined {
+  if (newLeader === NO_LEADER) return lastKnownElr.length === 0 ? [leader] : undefined;
+  return lastKnownElr.length > 0 ? [] : undefined;
+}
+
+function same<T>(a: readonly T[], b: readonly T[]): boolean {
+  return a.length === b.length && a.every((value, i) => value === b[i]);
+}

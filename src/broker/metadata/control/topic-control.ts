@@ -1,0 +1,386 @@
+/** Creates topics and partitions completely or not at all, with Kafka's checks in the same order. */
+
+import { KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
+import { ZERO_UUID } from '../../../../protocol/wire/uuid-text.ts';
+import { type Random, randomUuid } from '../../../common/platform/random.ts';
+import { REMOTE_METADATA_TOPIC } from '../../config/system-topics.ts';
+import { REMOTE_STORAGE_ENABLE } from '../../config/tiered-storage.ts';
+import type { ControllerConfig } from '../controller-config.ts';
+import type {
+  CreatablePartitions,
+  CreatableTopic,
+  CreatedTopic,
+  DeletedTopic,
+  TopicReference,
+} from '../controller-requests.ts';
+import { ConfigResource, type MetadataImage, type TopicImage } from '../image/image.ts';
+import type { MetadataRecord } from '../image/records.ts';
+import { alterResource } from './config-control.ts';
+import { type Decision, type DecisionPorts, MAX_USER_RECORDS, RecordWriter } from './decision.ts';
+import { DirectoryPlacement } from './directory-placement.ts';
+import { checkAssignment, invalidAssignment } from './manual-assignment.ts';
+import { isActive } from './partition-situation.ts';
+import { placeReplicas, replicasByDefault } from './replica-placement.ts';
+import { CollidingNames, invalidTopicName, isMetadataTopic } from './topic-names.ts';
+
+type TopicControlPorts = Pick<DecisionPorts, 'config' | 'random'>;
+
+/** Called for each valid change with its number of partitions. Throws a `KafkaError` to refuse it. */
+type Admit = (partitions: number) => void;
+
+export function createTopics(
+  state: MetadataImage,
+  ports: TopicControlPorts,
+  request: { readonly topics: readonly CreatableTopic[]; readonly validateOnly: boolean },
+  admit?: Admit,
+): Decision<CreatedTopic[]> {
+  const records: MetadataRecord[] = [];
+  const answer: CreatedTopic[] = [];
+  const directories = new DirectoryPlacement(state);
+  const { once, repeated } = splitByRepetition(request.topics, (topic) => topic.name);
+  checkPartitionCount(once, ports.config);
+  const existing = new CollidingNames(state.topicsByName);
+  for (const topic of once) {
+    try {
+      const made = createTopic(state, ports, topic, directories, existing);
+      admit?.(made.answer.numPartitions);
+      records.push(...made.records);
+      answer.push({ ...made.answer, topicId: request.validateOnly ? ZERO_UUID : made.answer.topicId });
+    } catch (failure) {
+      answer.push(failedTopic(topic.name, toKafkaError(failure)));
+    }
+  }
+  for (const name of repeated)
+    answer.push(failedTopic(name, new KafkaError('INVALID_REQUEST', 'Duplicate topic name.')));
+  if (records.length > MAX_USER_RECORDS) throw tooManyPartitions();
+  return { records: request.validateOnly ? [] : records, answer };
+}
+
+function createTopic(
+  state: MetadataImage,
+  { config, random }: TopicControlPorts,
+  topic: CreatableTopic,
+  directories: DirectoryPlacement,
+  existing: CollidingNames,
+): Decision<CreatedTopic> {
+  checkNewTopicName(state, topic.name, existing);
+  const configRecords = newTopicConfigs(state, config, topic);
+  const replicas =
+    topic.assignments.length > 0 ? manualReplicas(state, topic) : placedReplicas(state, config, topic, random);
+  const topicId = randomUuid(random);
+  const writer = new RecordWriter(state);
+  const records = [
+    writer.write('TopicRecord', { name: topic.name, topicId }),
+    ...configRecords,
+    ...replicas.map((assigned, partition) => newPartition(state, writer, topicId, partition, assigned, directories)),
+  ];
+  const answer = {
+    name: topic.name,
+    topicId,
+    error: null,
+    numPartitions: replicas.length,
+    replicationFactor: replicas[0]?.length ?? 0,
+  };
+  return { records, answer };
+}
+
+/** As in Kafka, counts all topics of the request, even invalid ones, and refuses all if there are too many. */
+function checkPartitionCount(topics: readonly CreatableTopic[], { numPartitions: byDefault }: ControllerConfig): void {
+  let count = 0;
+  for (const { assignments, numPartitions } of topics) {
+    if (assignments.length > 0) count += assignments.length;
+    else count += numPartitions === -1 ? byDefault : Math.max(numPartitions, 0);
+  }
+  if (count > MAX_USER_RECORDS) throw tooManyPartitions();
+}
+
+function checkNewTopicName(state: MetadataImage, name: string, existing: CollidingNames): void {
+  if (isMetadataTopic(name)) {
+    throw new KafkaError('INVALID_REQUEST', `Creation of internal topic ${name} is prohibited.`);
+  }
+  if (state.topicsByName.has(name)) throw new KafkaError('TOPIC_ALREADY_EXISTS', `Topic '${name}' already exists.`);
+  const invalid = invalidTopicName(name);
+  if (invalid !== undefined) throw new KafkaError('INVALID_TOPIC_EXCEPTION', invalid);
+  const colliding = existing.find(name);
+  if (colliding !== undefined) {
+    throw new KafkaError('INVALID_TOPIC_EXCEPTION', `Topic '${name}' collides with existing topic: ${colliding}`);
+  }
+}
+
+function newTopicConfigs(state: MetadataImage, config: ControllerConfig, topic: CreatableTopic): MetadataRecord[] {
+  const missing = topic.configs.filter(({ value }) => value === null).map(({ name }) => name);
+  if (missing.length > 0) {
+    throw new KafkaError('INVALID_CONFIG', `Null value not supported for topic configs: ${missing.join(',')}`);
+  }
+  const wanted = new Map(topic.configs.map(({ name, value }) => [name, value!]));
+  const changes = config.newTopicConfigs?.(topic.name, wanted) ?? wanted;
+  if (changes.size === 0) return [];
+  const resource = { resourceType: ConfigResource.TOPIC, resourceName: topic.name };
+  return alterResource(state, config, { ...resource, changes, isNew: true });
+}
+
+function manualReplicas(state: MetadataImage, topic: CreatableTopic): (readonly number[])[] {
+  if (topic.replicationFactor !== -1) {
+    throw new KafkaError(
+      'INVALID_REQUEST',
+      'A manual partition assignment was specified, but replication factor was not set to -1.',
+    );
+  }
+  if (topic.numPartitions !== -1) {
+    throw new KafkaError(
+      'INVALID_REQUEST',
+      'A manual partition assignment was specified, but numPartitions was not set to -1.',
+    );
+  }
+  const byPartition = new Map<number, readonly number[]>();
+  let replicationFactor: number | undefined;
+  for (const { partitionIndex, brokerIds } of topic.assignments) {
+    if (byPartition.has(partitionIndex)) {
+      throw invalidAssignment(`Found multiple manual partition assignments for partition ${partitionIndex}`);
+    }
+    checkAssignment(state, brokerIds, replicationFactor);
+    replicationFactor = brokerIds.length;
+    checkActive(state, brokerIds, partitionIndex);
+    byPartition.set(partitionIndex, brokerIds);
+  }
+  return Array.from({ length: byPartition.size }, (_, partition) => {
+    const replicas = byPartition.get(partition);
+    if (replicas === undefined) throw invalidAssignment('partitions should be a consecutive 0-based integer sequence');
+    return replicas;
+  });
+}
+
+function placedReplicas(
+  state: MetadataImage,
+  config: ControllerConfig,
+  topic: CreatableTopic,
+  random: Random,
+): number[][] {
+  const { replicationFactor, numPartitions } = topic;
+  if (replicationFactor < -1 || replicationFactor === 0) {
+    throw new KafkaError(
+      'INVALID_REPLICATION_FACTOR',
+      'Replication factor must be larger than 0, or -1 to use the default value.',
+    );
+  }
+  if (numPartitions < -1 || numPartitions === 0) {
+    throw new KafkaError('INVALID_PARTITIONS', 'Number of partitions was set to an invalid non-positive value.');
+  }
+  const count = numPartitions === -1 ? config.numPartitions : numPartitions;
+  const factor =
+    replicationFactor === -1
+      ? (config.defaultReplicationFactor ?? replicasByDefault(state.brokers.values()))
+      : replicationFactor;
+  try {
+    const replicas = placeReplicas(state.brokers.values(), count, factor, random);
+    if (!replicas.every((each) => each.some((id) => isActive(state, id)))) {
+      throw new KafkaError('INVALID_REPLICATION_FACTOR', 'All brokers are currently fenced or in controlled shutdown.');
+    }
+    return replicas;
+  } catch (failure) {
+    const { error, message } = toKafkaError(failure);
+    throw new KafkaError(error, `Unable to replicate the partition ${factor} time(s): ${message}`, { cause: failure });
+  }
+}
+
+function newPartition(
+  state: MetadataImage,
+  writer: RecordWriter,
+  topicId: string,
+  partitionId: number,
+  replicas: readonly number[],
+  directories: DirectoryPlacement,
+): MetadataRecord {
+  const isr = replicas.filter((id) => isActive(state, id));
+  return writer.write('PartitionRecord', {
+    partitionId,
+    topicId,
+    replicas,
+    isr,
+    leader: isr[0]!,
+    leaderEpoch: 0,
+    partitionEpoch: 0,
+    ...(directories.isSupported ? { directories: replicas.map((id) => directories.place(id)) } : {}),
+  });
+}
+
+/** A topic that occurs more than once is refused with a single answer. */
+export function deleteTopics(
+  state: MetadataImage,
+  topics: readonly TopicReference[],
+  admit?: Admit,
+): Decision<DeletedTopic[]> {
+  const writer = new RecordWriter(state);
+  const records: MetadataRecord[] = [];
+  const answer: DeletedTopic[] = [];
+  const refuse = (name: string | null, topicId: string, message: string): void => {
+    answer.push({ name, topicId, error: new KafkaError('INVALID_REQUEST', message) });
+  };
+  const names = splitByRepetition(
+    topics.flatMap((reference) => ('name' in reference ? [reference] : [])),
+    ({ name }) => name,
+  );
+  const ids = splitByRepetition(
+    topics.flatMap((reference) => ('topicId' in reference ? [reference] : [])),
+    ({ topicId }) => topicId,
+  );
+  for (const name of names.repeated) refuse(name, ZERO_UUID, 'Duplicate topic name.');
+  for (const id of ids.repeated) refuse(null, id, 'Duplicate topic id.');
+  const found: TopicImage[] = [];
+  for (const reference of [...names.once, ...ids.once]) {
+    const resolved = resolve(state, reference);
+    if (!(resolved instanceof KafkaError)) found.push(resolved);
+    else if ('name' in reference) answer.push({ name: reference.name, topicId: ZERO_UUID, error: resolved });
+    else answer.push({ name: null, topicId: reference.topicId, error: resolved });
+  }
+  const distinct = splitByRepetition(found, ({ id }) => id);
+  for (const id of distinct.repeated) {
+    const { name } = state.topicsById.get(id)!;
+    refuse(name, id, 'The provided topic name maps to an ID that was already supplied.');
+  }
+  for (const { name, id, partitions } of distinct.once) {
+    try {
+      if (name === REMOTE_METADATA_TOPIC) checkNothingIsTiered(state);
+      admit?.(partitions.size);
+      records.push(writer.write('RemoveTopicRecord', { topicId: id }));
+      answer.push({ name, topicId: id, error: null });
+    } catch (failure) {
+      answer.push({ name, topicId: id, error: toKafkaError(failure) });
+    }
+  }
+  return { records, answer };
+}
+
+/** Apache Kafka deletes the topic, and with it the only list of the remote segments. */
+function checkNothingIsTiered(state: MetadataImage): void {
+  for (const { name } of state.topicsByName.values()) {
+    if (state.configs(ConfigResource.TOPIC, name).get(REMOTE_STORAGE_ENABLE)?.trim().toLowerCase() !== 'true') continue;
+    const why = `Without ${REMOTE_METADATA_TOPIC}, the tiered records of ${name} would be lost.`;
+    throw new KafkaError('INVALID_REQUEST', `${why} Delete the tiered topics first.`);
+  }
+}
+
+function resolve(state: MetadataImage, reference: TopicReference): TopicImage | KafkaError {
+  if ('name' in reference) {
+    return (
+      state.topicsByName.get(reference.name) ??
+      new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', 'This server does not host this topic-partition.')
+    );
+  }
+  const topic = state.topicsById.get(reference.topicId);
+  if (topic !== undefined) return topic;
+  return reference.topicId === ZERO_UUID
+    ? new KafkaError('INVALID_REQUEST', 'Neither topic name nor id were specified.')
+    : new KafkaError('UNKNOWN_TOPIC_ID', 'This server does not host this topic ID.');
+}
+
+export function createPartitions(
+  state: MetadataImage,
+  ports: TopicControlPorts,
+  request: { readonly topics: readonly CreatablePartitions[]; readonly validateOnly: boolean },
+  admit?: Admit,
+): Decision<{ readonly name: string; readonly error: KafkaError | null }[]> {
+  const records: MetadataRecord[] = [];
+  const answer: { readonly name: string; readonly error: KafkaError | null }[] = [];
+  const directories = new DirectoryPlacement(state);
+  const { once, repeated } = splitByRepetition(request.topics, (topic) => topic.name);
+  checkAdditionalPartitions(state, once);
+  for (const topic of once) {
+    try {
+      const added = morePartitions(state, ports, topic, directories);
+      admit?.(added.length);
+      records.push(...added);
+      answer.push({ name: topic.name, error: null });
+    } catch (failure) {
+      answer.push({ name: topic.name, error: toKafkaError(failure) });
+    }
+  }
+  for (const name of repeated) answer.push({ name, error: new KafkaError('INVALID_REQUEST', 'Duplicate topic name.') });
+  return { records: request.validateOnly ? [] : records, answer };
+}
+
+/** As `checkPartitionCount`, for topics that exist. */
+function checkAdditionalPartitions(state: MetadataImage, topics: readonly CreatablePartitions[]): void {
+  let additional = 0;
+  for (const { name, count } of topics) {
+    const present = state.topicsByName.get(name)?.partitions.size ?? count;
+    additional += Math.max(count - present, 0);
+  }
+  if (additional <= MAX_USER_RECORDS) return;
+  throw new KafkaError('POLICY_VIOLATION', 'Excessively large number of additional partitions per request.');
+}
+
+function morePartitions(
+  state: MetadataImage,
+  { random }: TopicControlPorts,
+  { name, count, assignments }: CreatablePartitions,
+  directories: DirectoryPlacement,
+): MetadataRecord[] {
+  const topic = state.topicsByName.get(name);
+  if (topic === undefined) {
+    throw new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', 'This server does not host this topic-partition.');
+  }
+  const present = topic.partitions.size;
+  if (count === present) throw new KafkaError('INVALID_PARTITIONS', `Topic already has ${present} partition(s).`);
+  if (count < present) {
+    throw new KafkaError(
+      'INVALID_PARTITIONS',
+      `The topic ${name} currently has ${present} partition(s); ${count} would not be an increase.`,
+    );
+  }
+  if (name === REMOTE_METADATA_TOPIC) {
+    // Apache Kafka accepts the request, and then refuses to start its tiered storage.
+    throw new KafkaError('INVALID_REQUEST', `With more partitions of ${name}, no tiered record would be found again.`);
+  }
+  const additional = count - present;
+  if (assignments !== null && assignments.length !== additional) {
+    throw invalidAssignment(
+      `Attempted to add ${additional} additional partition(s), but only ${assignments.length} assignment(s) were specified.`,
+    );
+  }
+  const replicationFactor = topic.partitions.get(0)!.replicas.length;
+  const replicas =
+    assignments?.map(({ brokerIds }, i) => {
+      checkAssignment(state, brokerIds, replicationFactor);
+      checkActive(state, brokerIds, present + i);
+      return brokerIds;
+    }) ?? placeReplicas(state.brokers.values(), additional, replicationFactor, random);
+  const writer = new RecordWriter(state);
+  return replicas.map((assigned, i) => {
+    if (!assigned.some((id) => isActive(state, id))) {
+      throw new KafkaError(
+        'INVALID_REPLICATION_FACTOR',
+        `Unable to replicate the partition ${replicationFactor} time(s): All brokers are currently fenced or in controlled shutdown.`,
+      );
+    }
+    return newPartition(state, writer, topic.id, present + i, assigned, directories);
+  });
+}
+
+function checkActive(state: MetadataImage, brokerIds: readonly number[], partition: number): void {
+  if (brokerIds.some((id) => isActive(state, id))) return;
+  throw invalidAssignment(
+    `All brokers specified in the manual partition assignment for partition ${partition} are fenced or in controlled shutdown.`,
+  );
+}
+
+function failedTopic(name: string, error: KafkaError): CreatedTopic {
+  return { name, topicId: ZERO_UUID, error, numPartitions: -1, replicationFactor: -1 };
+}
+
+function tooManyPartitions(): KafkaError {
+  return new KafkaError('POLICY_VIOLATION', 'Excessively large number of partitions per request.');
+}
+
+/** Separates items that occur once from names that occur repeatedly, which Kafka refuses. */
+function splitByRepetition<T>(items: readonly T[], nameOf: (item: T) => string): { once: T[]; repeated: Set<string> } {
+  const repeated = repeatedValues(items.map(nameOf));
+  return { once: items.filter((item) => !repeated.has(nameOf(item))), repeated };
+}
+
+function repeatedValues(values: readonly string[]): Set<string> {
+  const seen = new Set<string>();
+  const repeated = new Set<string>();
+  for (const value of values) (seen.has(value) ? repeated : seen).add(value);
+  return repeated;
+}

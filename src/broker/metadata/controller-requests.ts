@@ -1,0 +1,157 @@
+/** Requests and answers of the controller, a pair for each method in `controller.ts`. */
+import type { KafkaError } from '../../../protocol/errors.ts';
+import type { QuotaEntity } from './image/client-quotas.ts';
+import type { Endpoint, SupportedFeature } from './image/image.ts';
+
+export interface CreatableTopic {
+  readonly name: string;
+  /** −1 for the default, and if `assignments` are given. */
+  readonly numPartitions: number;
+  /** −1 for the default, and if `assignments` are given. */
+  readonly replicationFactor: number;
+  readonly assignments: readonly { readonly partitionIndex: number; readonly brokerIds: readonly number[] }[];
+  readonly configs: readonly { readonly name: string; readonly value: string | null }[];
+}
+
+export interface CreatedTopic {
+  readonly name: string;
+  /** The zero uuid if there is an error or the request is only validated. */
+  readonly topicId: string;
+  readonly error: KafkaError | null;
+  readonly numPartitions: number;
+  readonly replicationFactor: number;
+}
+
+export type TopicReference = { readonly name: string } | { readonly topicId: string };
+
+export interface DeletedTopic {
+  /** Null if the request contains only an unknown id. */
+  readonly name: string | null;
+  readonly topicId: string;
+  readonly error: KafkaError | null;
+}
+
+export interface CreatablePartitions {
+  readonly name: string;
+  /** The new total number. */
+  readonly count: number;
+  readonly assignments: readonly { readonly brokerIds: readonly number[] }[] | null;
+}
+
+/** Kafka's codes in IncrementalAlterConfigs. */
+export const AlterConfigOp = { SET: 0, DELETE: 1, APPEND: 2, SUBTRACT: 3 } as const;
+
+export interface AlterConfigsResource {
+  readonly resourceType: number;
+  readonly resourceName: string;
+  readonly configs: readonly {
+    readonly name: string;
+    readonly configOperation: number;
+    readonly value: string | null;
+  }[];
+}
+
+export interface LegacyAlterConfigsResource {
+  readonly resourceType: number;
+  readonly resourceName: string;
+  readonly configs: readonly { readonly name: string; readonly value: string | null }[];
+}
+
+export interface AlteredConfigs {
+  readonly resourceType: number;
+  readonly resourceName: string;
+  readonly error: KafkaError | null;
+}
+
+export interface QuotaAlteration {
+  readonly entity: QuotaEntity;
+  /** Null removes a quota. */
+  readonly ops: readonly { readonly key: string; readonly value: number | null }[];
+}
+
+export interface AlteredQuotas {
+  readonly entity: QuotaEntity;
+  readonly error: KafkaError | null;
+}
+
+export interface ScramDeletion {
+  readonly name: string;
+  readonly mechanism: number;
+}
+
+export interface ScramUpsertion extends ScramDeletion {
+  readonly iterations: number;
+  readonly salt: Buffer;
+  readonly saltedPassword: Buffer;
+}
+
+export interface ScramAlterations {
+  readonly deletions: readonly ScramDeletion[];
+  readonly upsertions: readonly ScramUpsertion[];
+}
+
+export interface AlteredScramUser {
+  readonly user: string;
+  readonly error: KafkaError | null;
+}
+
+export interface ProducerIdBlock {
+  readonly first: number;
+  readonly count: number;
+}
+
+export interface BrokerRegistrationRequest {
+  readonly brokerId: number;
+  readonly clusterId: string;
+  readonly incarnationId: string;
+  readonly endpoints: readonly Endpoint[];
+  readonly rack: string | null;
+  readonly directories: readonly string[];
+  readonly features: readonly SupportedFeature[];
+  /** The epoch of the previous broker process if it stopped cleanly, else −1. */
+  readonly previousBrokerEpoch: number;
+}
+
+export interface ControllerRegistrationRequest {
+  readonly controllerId: number;
+  readonly incarnationId: string;
+  readonly zkMigrationReady: boolean;
+  readonly endPoints: readonly Endpoint[];
+  readonly features: readonly SupportedFeature[];
+}
+
+export interface BrokerHeartbeatRequest {
+  readonly brokerId: number;
+  readonly brokerEpoch: number;
+  /** The offset of the broker's image. */
+  readonly currentMetadataOffset: number;
+  readonly wantFence: boolean;
+  readonly wantShutDown: boolean;
+  /** Ids of directories that failed since the registration (KIP-858). */
+  readonly offlineLogDirs: readonly string[];
+  /** Directories that accept no new replicas (KIP-1066); null means no change. */
+  readonly cordonedDirectories: readonly string[] | null;
+}
+
+export interface BrokerHeartbeatReply {
+  readonly isCaughtUp: boolean;
+  readonly isFenced: boolean;
+  readonly inControlledShutdown: boolean;
+  readonly shouldShutDown: boolean;
+}
+
+export interface ReplicaAssignment {
+  readonly topicId: string;
+  readonly partition: number;
+  readonly directoryId: string;
+}
+
+export interface AssignReplicasRequest {
+  readonly brokerId: number;
+  readonly brokerEpoch: number;
+  readonly assignments: readonly ReplicaAssignment[];
+}
+
+export interface AssignedReplica extends ReplicaAssignment {
+  readonly error: KafkaError | null;
+}

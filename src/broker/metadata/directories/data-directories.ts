@@ -1,0 +1,168 @@
+/**
+ * Checks a node's directories before anything is opened: all must belong to the same cluster and to this node, each
+ * with its own id. New directories are formatted if all are new, and join the others otherwise.
+ */
+
+import { join } from 'node:path';
+import { sameClusterId } from '../../../../protocol/cluster-id.ts';
+import type { Clock } from '../../../common/platform/clock.ts';
+import type { FileSystem } from '../../../common/platform/files/file-system.ts';
+import type { Logger } from '../../../common/platform/logging/logger.ts';
+import { type Random, randomUuid } from '../../../common/platform/random.ts';
+import { wasUsed } from '../../log/directories/found-logs.ts';
+import type { Voters } from '../../raft/logged-batch.ts';
+import type { VoterEndpoint } from '../../raft/messages.ts';
+import { DirectoryError, type MetaProperties, readMetaProperties, writeMetaProperties } from './meta-properties.ts';
+import { checkMetadataLog } from './metadata-log-check.ts';
+import { bootstrapRecords, voterAt, writeMetadata } from './write-metadata.ts';
+
+export interface DataDirectoriesOptions {
+  readonly nodeId: number;
+  readonly logDirs: readonly string[];
+  readonly metadataLogDir: string;
+  /** Formatted directories must belong to this cluster. */
+  readonly clusterId?: string;
+  /** Called if the metadata directory is new. By default this node founds a cluster with a random id. */
+  readonly firstStart?: ((directory: NewDirectory) => Promise<FirstStart>) | undefined;
+  readonly controllerEndpoint: VoterEndpoint;
+  readonly fs: FileSystem;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly logger: Logger;
+}
+
+/** A metadata directory that is not formatted yet. */
+export interface NewDirectory {
+  /** That of the other directories, or of the configuration. */
+  readonly clusterId: string | undefined;
+  /** Whether other directories are formatted or have logs. Then this node had a cluster before. */
+  readonly hasData: boolean;
+  /** Determines the directory's id. When it resolves, the id also outlives a crash. */
+  readonly keepId: () => Promise<string>;
+}
+
+/** How to format a new metadata directory. */
+export interface FirstStart {
+  readonly clusterId: string;
+  /**
+   * The first voters of a new cluster. Null if they are in the configuration, or if this node learns them from the
+   * leader.
+   */
+  readonly voters: 'self' | Voters | null;
+}
+
+/** The id of a metadata directory that is not formatted yet. */
+export const NEW_DIRECTORY_ID = 'new-directory.id';
+
+export interface DataDirectories {
+  readonly clusterId: string;
+  /** For `logDirs` and the metadata directory, by path. */
+  readonly directoryIds: ReadonlyMap<string, string>;
+}
+
+/** Throws `DirectoryError` if a directory belongs to another cluster or node. */
+export async function openDataDirectories(options: DataDirectoriesOptions): Promise<DataDirectories> {
+  const { fs, logDirs, metadataLogDir } = options;
+  const paths = [...new Set([metadataLogDir, ...logDirs])];
+  await Promise.all(paths.map((path) => fs.makeDirectory(path)));
+  const found = new Map<string, MetaProperties>();
+  for (const path of paths) {
+    const properties = readMetaProperties(fs, path);
+    if (properties !== undefined) found.set(path, properties);
+  }
+  const known = agreedClusterId(options, found);
+  const isNew = !found.has(metadataLogDir);
+  const begin =
+    options.firstStart ?? (async () => ({ voters: 'self', clusterId: known ?? randomUuid(options.random) }));
+  let newId: string | undefined;
+  const keepId = async (): Promise<string> => {
+    const path = join(metadataLogDir, NEW_DIRECTORY_ID);
+    newId = fs.startup.readFile(path)?.toString() ?? randomUuid(options.random);
+    await fs.replaceFile(path, newId);
+    return newId;
+  };
+  const hasData = found.size > 0 || paths.some((path) => wasUsed(fs, path));
+  let first: Promise<FirstStart> | undefined;
+  // It may have to wait for other nodes, so mistakes are reported before.
+  const firstStart = (): Promise<FirstStart> => {
+    first ??= begin({ clusterId: known, hasData, keepId });
+    return first;
+  };
+  // A member of a larger quorum gets the metadata from the others, also if it has lost its own disk.
+  const joins = async (): Promise<boolean> => isNew && (await firstStart()).voters !== 'self';
+  await checkMetadataLog(fs, paths, { metadataLogDir, joins }, found);
+  if (found.size > 0 && isNew && !(await joins())) {
+    throw new DirectoryError(
+      `${metadataLogDir} has no meta.properties, but ${[...found.keys()].join(', ')} has one: set metadata.log.dir to a ` +
+        'directory that is formatted as well, or start with directories that are all empty',
+    );
+  }
+  const unknown = found.size === 0 ? undefined : paths.find((path) => !found.has(path) && wasUsed(fs, path));
+  if (unknown !== undefined) {
+    throw new DirectoryError(
+      `${unknown} has logs but no meta.properties, which identifies their cluster and node: restore that file. If they belong to this node, ` +
+        '`samsa format --ignore-formatted` writes a new one',
+    );
+  }
+  const clusterId = isNew ? (await firstStart()).clusterId : known!;
+  const directoryIds = new Map<string, string>();
+  for (const path of paths) {
+    const newIdHere = path === metadataLogDir ? newId : undefined;
+    const directoryId = found.get(path)?.directoryId ?? newIdHere ?? randomUuid(options.random);
+    const other = [...directoryIds].find(([, id]) => id === directoryId);
+    if (other !== undefined) {
+      throw new DirectoryError(
+        `${path} and ${other[0]} have the same directory.id ${directoryId}: one is a copy of the other`,
+      );
+    }
+    directoryIds.set(path, directoryId);
+  }
+  if (isNew) {
+    const directoryId = directoryIds.get(metadataLogDir)!;
+    options.logger.info(
+      { clusterId, nodeId: options.nodeId, directory: metadataLogDir },
+      'formatting an empty log dir',
+    );
+    const { voters: first } = await firstStart();
+    const voters =
+      first === 'self' ? [voterAt({ id: options.nodeId, directoryId }, options.controllerEndpoint)] : first;
+    await writeMetadata({ ...options, voters, bootstrap: bootstrapRecords() });
+  }
+  const finish = async (path: string): Promise<void> => {
+    if (found.get(path)?.directoryId !== undefined) return;
+    const properties = { clusterId, nodeId: options.nodeId, directoryId: directoryIds.get(path)! };
+    await writeMetaProperties(fs, path, properties, options.clock.now());
+  };
+  // Finish the metadata directory first. After a crash in between, the others would belong to metadata that does not
+  // exist.
+  await finish(metadataLogDir);
+  if (newId !== undefined) await fs.remove(join(metadataLogDir, NEW_DIRECTORY_ID));
+  await Promise.all(paths.map((path) => (path === metadataLogDir ? undefined : finish(path))));
+  return { clusterId, directoryIds };
+}
+
+/** The cluster id in the directories, or else the given one, if any. Throws `DirectoryError`. */
+export function agreedClusterId(
+  options: Pick<DataDirectoriesOptions, 'clusterId' | 'nodeId'>,
+  found: ReadonlyMap<string, MetaProperties>,
+): string | undefined {
+  let clusterId = options.clusterId;
+  let given = 'the configuration';
+  for (const [path, properties] of found) {
+    if (properties.nodeId !== options.nodeId) {
+      throw new DirectoryError(
+        `${path} belongs to node ${properties.nodeId}, and this is node ${options.nodeId}: set node.id to ` +
+          `${properties.nodeId} or use another directory`,
+      );
+    }
+    if (clusterId !== undefined && !sameClusterId(clusterId, properties.clusterId)) {
+      throw new DirectoryError(
+        `${path} belongs to cluster ${properties.clusterId}, and ${given} says ${clusterId}: use another directory ` +
+          'or that cluster id',
+      );
+    }
+    clusterId = properties.clusterId;
+    given = path;
+  }
+  return clusterId;
+}

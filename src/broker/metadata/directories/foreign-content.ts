@@ -1,0 +1,58 @@
+/** Keeps a node from formatting a directory that is in use for something else (ADR 0068). */
+import { join, sep } from 'node:path';
+import { type FileSystem, isOfFileSystem, replacedBy } from '../../../common/platform/files/file-system.ts';
+import { wasUsed } from '../../log/directories/found-logs.ts';
+import { METADATA_DIRECTORY } from '../../raft/raft-log.ts';
+import { NEW_DIRECTORY_ID } from './data-directories.ts';
+import { DirectoryError, META_PROPERTIES } from './meta-properties.ts';
+
+/** What file systems, file servers and file managers put on an empty volume, apart from hidden entries. */
+const ON_EMPTY_VOLUMES: ReadonlySet<string> = new Set([
+  ...['lost+found', 'System Volume Information', '$RECYCLE.BIN', 'desktop.ini', 'Thumbs.db'],
+  ...['@eaDir', '#recycle', '#snapshot', '~snapshot'],
+]);
+/** What an interrupted format by Samsa or Apache Kafka leaves. */
+const OF_FORMATTING: ReadonlySet<string> = new Set([
+  META_PROPERTIES,
+  NEW_DIRECTORY_ID,
+  METADATA_DIRECTORY,
+  'bootstrap.checkpoint',
+]);
+const MOST_NAMED = 3;
+
+/**
+ * Throws `DirectoryError` if a directory that no broker has formatted or used is not empty. Call it before anything is written, even
+ * a lock file. Directories that cannot be read pass: the next step reports why.
+ * @param paths all directories of the node; one may be inside another
+ * @param isOwn further entries that the caller creates
+ */
+export function refuseForeignContent(
+  fs: FileSystem,
+  paths: readonly string[],
+  isOwn: (name: string) => boolean = () => false,
+): void {
+  for (const path of paths) {
+    const leadsToAnother = (name: string): boolean =>
+      paths.some((other) => (other + sep).startsWith(join(path, name) + sep));
+    const foreign = unexpectedEntries(fs, path).filter((name) => !isOwn(name) && !leadsToAnother(name));
+    if (foreign.length === 0) continue;
+    const more = foreign.length > MOST_NAMED ? ` and ${foreign.length - MOST_NAMED} more` : '';
+    throw new DirectoryError(
+      `refusing to format ${path}, which has content that is not a broker's: ${foreign.sort().slice(0, MOST_NAMED).join(', ')}${more}. ` +
+        `Nothing was changed. Set log.dirs and metadata.log.dir to empty or new directories, such as ${join(path, 'samsa-data')}`,
+    );
+  }
+}
+
+function unexpectedEntries(fs: FileSystem, path: string): string[] {
+  try {
+    const names = fs.startup.list(path).map(({ name }) => name);
+    if (names.includes(META_PROPERTIES) || wasUsed(fs, path)) return [];
+    return names.filter(
+      (name) => !name.startsWith('.') && !ON_EMPTY_VOLUMES.has(name) && !OF_FORMATTING.has(replacedBy(name) ?? name),
+    );
+  } catch (error) {
+    if (!isOfFileSystem(error)) throw error;
+    return [];
+  }
+}

@@ -1,0 +1,109 @@
+/** `kafka-storage format`: prepares a node's directories for a new cluster or for joining an existing one. */
+import type { Clock } from '../../../common/platform/clock.ts';
+import type { FileSystem } from '../../../common/platform/files/file-system.ts';
+import { type Random, randomUuid } from '../../../common/platform/random.ts';
+import type { Voters } from '../../raft/logged-batch.ts';
+import type { VoterEndpoint } from '../../raft/messages.ts';
+import { alterScramCredentials } from '../control/scram-control.ts';
+import type { ScramUpsertion } from '../controller-requests.ts';
+import { KRAFT_VERSION, METADATA_VERSION } from '../features.ts';
+import { emptyImage, makeImage } from '../image/image.ts';
+import { FeatureLevelError, metadataVersionName, newClusterFeatures } from '../releases.ts';
+import { agreedClusterId } from './data-directories.ts';
+import { DirectoryError, type MetaProperties, readMetaProperties, writeMetaProperties } from './meta-properties.ts';
+import { checkMetadataLog } from './metadata-log-check.ts';
+import { bootstrapRecords, voterAt, writeMetadata } from './write-metadata.ts';
+
+/**
+ * The first voters of the new cluster: this node, a given list, none because the node will join a quorum, or the static
+ * ones of `controller.quorum.voters`, which are not in the log.
+ */
+export type InitialQuorum =
+  | { readonly kind: 'standalone' | 'join' | 'static' }
+  | { readonly kind: 'controllers'; readonly voters: Voters };
+
+export interface FormatOptions {
+  readonly nodeId: number;
+  readonly logDirs: readonly string[];
+  readonly metadataLogDir: string;
+  readonly clusterId?: string;
+  /** For a new cluster without a given id. By default random. */
+  readonly newClusterId?: string;
+  readonly controllerEndpoint: VoterEndpoint;
+  readonly quorum: InitialQuorum;
+  readonly metadataVersion: number;
+  /** Levels that differ from the defaults of `metadataVersion`. */
+  readonly features: ReadonlyMap<string, number>;
+  readonly scram: readonly ScramUpsertion[];
+  /** Skips formatted directories instead of failing. */
+  readonly ignoreFormatted: boolean;
+  readonly fs: FileSystem;
+  readonly clock: Clock;
+  readonly random: Random;
+}
+
+/** Returns a message for each directory. Throws `DirectoryError` or `FeatureLevelError` before anything is written. */
+export async function formatDirectories(options: FormatOptions): Promise<string[]> {
+  const { fs, metadataLogDir, nodeId, quorum, random } = options;
+  const paths = [...new Set([metadataLogDir, ...options.logDirs])];
+  const found = new Map<string, MetaProperties>();
+  for (const path of paths) {
+    const properties = readMetaProperties(fs, path);
+    if (properties !== undefined) found.set(path, properties);
+  }
+  const clusterId = agreedClusterId(options, found) ?? options.newClusterId ?? randomUuid(random);
+  const [formatted] = found.keys();
+  if (formatted !== undefined && !options.ignoreFormatted) {
+    throw new DirectoryError(
+      `Log directory ${formatted} is already formatted. Use --ignore-formatted to ignore this directory and format the others.`,
+    );
+  }
+  const missing = paths.filter((path) => !found.has(path));
+  if (missing.length === 0) return ['All of the log directories are already formatted.'];
+  await checkMetadataLog(fs, paths, { metadataLogDir, joins: async () => quorum.kind === 'join' }, found);
+  const levels = newClusterFeatures(options.metadataVersion, options.features);
+  const isDynamic = quorum.kind !== 'static';
+  if (isDynamic && levels.get(KRAFT_VERSION) === 0 && options.features.has(KRAFT_VERSION)) {
+    throw new FeatureLevelError(
+      `Cannot set ${KRAFT_VERSION} to 0 if one of the flags --standalone, --initial-controllers, or --no-initial-controllers is used. ` +
+        `For dynamic controllers support, try removing the --feature flag for ${KRAFT_VERSION}.`,
+    );
+  }
+  const own = quorum.kind === 'controllers' ? quorum.voters.find(({ voterId }) => voterId === nodeId) : undefined;
+  const directoryIds = new Map(missing.map((path) => [path, randomUuid(random)]));
+  if (own !== undefined && directoryIds.has(metadataLogDir)) directoryIds.set(metadataLogDir, own.voterDirectoryId);
+  const bootstrap = [...bootstrapRecords(levels), ...scramRecords(options.scram, levels)];
+  await Promise.all(missing.map((path) => fs.makeDirectory(path)));
+  const metadataDirectoryId = directoryIds.get(metadataLogDir);
+  if (metadataDirectoryId !== undefined) {
+    const self = { id: nodeId, directoryId: metadataDirectoryId };
+    let voters: Voters | null = isDynamic ? [] : null;
+    if (quorum.kind === 'standalone') voters = [voterAt(self, options.controllerEndpoint)];
+    if (quorum.kind === 'controllers') voters = quorum.voters;
+    await writeMetadata({ ...options, voters, bootstrap });
+  }
+  for (const path of missing) {
+    const properties = { clusterId, nodeId, directoryId: directoryIds.get(path)! };
+    await writeMetaProperties(fs, path, properties, options.clock.now());
+  }
+  const version = metadataVersionName(levels.get(METADATA_VERSION)!);
+  const lines = found.size === 0 ? [] : ['Some of the log directories are already formatted.'];
+  const kind = (path: string) => (path === metadataLogDir ? describeQuorum(quorum) : 'data directory');
+  return [...lines, ...missing.map((path) => `Formatting ${kind(path)} ${path} with metadata.version ${version}.`)];
+}
+
+function describeQuorum({ kind }: InitialQuorum): string {
+  return kind === 'standalone' || kind === 'controllers' ? 'dynamic metadata voter directory' : 'metadata directory';
+}
+
+function scramRecords(upsertions: readonly ScramUpsertion[], levels: ReadonlyMap<string, number>): Buffer[] {
+  const { configs: _, ...fields } = emptyImage('');
+  const state = makeImage({ ...fields, features: levels });
+  // Call it for each credential, because a single request can change a user only once.
+  return upsertions.flatMap((upsertion) => {
+    const { records, answer } = alterScramCredentials(state, { deletions: [], upsertions: [upsertion] });
+    const error = answer[0]?.error;
+    if (error) throw new FeatureLevelError(`--add-scram for user "${upsertion.name}": ${error.message}`);
+    return records.map(({ frame }) => frame);
+  });
+}

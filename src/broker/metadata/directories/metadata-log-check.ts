@@ -1,0 +1,131 @@
+/**
+ * Checks that the metadata directory holds the complete metadata log of this node's data. A new log beside existing
+ * data would know none of its topics, and an older copy not all of them.
+ */
+import { join } from 'node:path';
+import { type FileSystem, isOfFileSystem } from '../../../common/platform/files/file-system.ts';
+import { findLogs, metadataOffsetIn, wasUsed } from '../../log/directories/found-logs.ts';
+import { HIGH_WATERMARKS } from '../../log/directories/log-directory.ts';
+import { FIRST_CHECKPOINT } from '../../raft/checkpoint.ts';
+import { METADATA_DIRECTORY } from '../../raft/raft-log.ts';
+import { brokerEpochIn, CLEAN_SHUTDOWN } from './clean-shutdown.ts';
+import { DirectoryError } from './meta-properties.ts';
+
+/**
+ * @param paths `log.dirs` and the metadata directory; missing ones count as empty
+ * @param place `joins` tells whether this node gets the metadata from others, so that its own log may be missing
+ * @param formatted the directories that have a meta.properties
+ * @throws DirectoryError unless the metadata directory holds the only metadata log, or this node is new
+ */
+export async function checkMetadataLog(
+  fs: FileSystem,
+  paths: readonly string[],
+  { metadataLogDir, joins }: { readonly metadataLogDir: string; readonly joins: () => Promise<boolean> },
+  formatted: ReadonlyMap<string, unknown>,
+): Promise<void> {
+  const areThere = await Promise.all(paths.map((path) => fs.exists(path)));
+  const logDirs = paths.filter((_, index) => areThere[index]);
+  const holders = logDirs.filter((path) => holdsMetadataLog(fs, path));
+  const elsewhere = holders.find((path) => path !== metadataLogDir);
+  if (holders.length > 1) throw severalMetadataLogs(fs, logDirs, holders);
+  if (elsewhere !== undefined) {
+    throw new DirectoryError(
+      `the metadata log of this node is in ${elsewhere}, and the configuration places it in ${metadataLogDir}, where a ` +
+        `new one would know none of the topics: set metadata.log.dir=${elsewhere}. Without metadata.log.dir the first of ` +
+        'log.dirs has the metadata log, so the order of log.dirs matters',
+    );
+  }
+  if (holders.length === 1) {
+    if (formatted.has(metadataLogDir)) return;
+    throw new DirectoryError(
+      `${metadataLogDir} holds a metadata log but no meta.properties: restore that file from a backup. To start a new ` +
+        'cluster, use other, empty directories',
+    );
+  }
+  const used = logDirs.filter((path) => wasUsed(fs, path));
+  if (used.length === 0 || (await joins())) return;
+  throw new DirectoryError(
+    `${metadataLogDir} holds no metadata log, but ${used.join(' and ')} ${used.length > 1 ? 'hold' : 'holds'} data of ` +
+      `this node, and a new metadata log would know none of its topics: set metadata.log.dir to the directory that has ` +
+      `${METADATA_DIRECTORY}, mount its disk, or restore it from a backup. To start a new cluster, use other, empty directories`,
+  );
+}
+
+/**
+ * The offset that a matching metadata log has to reach, because this log dir has seen it committed. −1 if unknown.
+ * Directories of Apache Kafka contain only the broker epoch, which is the offset of the broker's registration.
+ */
+function committedOffsetIn(fs: FileSystem, logDir: string): number {
+  return unlessItFails(() => Math.max(brokerEpochIn(fs, logDir), metadataOffsetIn(fs, logDir)));
+}
+
+/** If a disk fails, its directory goes offline later, when the logs are loaded. */
+function unlessItFails(read: () => number): number {
+  try {
+    return read();
+  } catch (error) {
+    if (!isOfFileSystem(error)) throw error;
+    return -1;
+  }
+}
+
+/** The metadata offset up to which the logs had been updated before this start. −1 if unknown. */
+export function followedOffset(fs: FileSystem, logDirs: readonly string[]): number {
+  return Math.max(...logDirs.map((logDir) => unlessItFails(() => metadataOffsetIn(fs, logDir))));
+}
+
+export function committedOffset(fs: FileSystem, logDirs: readonly string[]): number {
+  return Math.max(...logDirs.map((logDir) => committedOffsetIn(fs, logDir)));
+}
+
+/**
+ * @param endOffset the end of the metadata log
+ * @throws DirectoryError if that is below an offset that the log dirs have seen committed
+ */
+export function checkMetadataAge(
+  fs: FileSystem,
+  { logDirs, metadataLogDir }: { readonly logDirs: readonly string[]; readonly metadataLogDir: string },
+  endOffset: number,
+): void {
+  const newer = logDirs.filter((logDir) => committedOffsetIn(fs, logDir) > endOffset);
+  if (newer.length === 0) return;
+  const marks = newer.flatMap((logDir) => [CLEAN_SHUTDOWN, HIGH_WATERMARKS].map((name) => join(logDir, name)));
+  throw new DirectoryError(
+    `the metadata log in ${metadataLogDir} ends at offset ${endOffset}, and the logs in ${newer.join(' and ')} belong to one ` +
+      `that reached ${committedOffset(fs, newer)}: it is an older copy, or its end is lost, and may not know all topics. ` +
+      'Restore a newer one, or all directories from the same backup. To go on with this one all the same, remove ' +
+      `${marks.join(' and ')}; logs of topics that it does not know are kept as -stray`,
+  );
+}
+
+function holdsMetadataLog(fs: FileSystem, logDir: string): boolean {
+  if (!fs.startup.list(logDir).some(({ name }) => name === METADATA_DIRECTORY)) return false;
+  const directory = join(logDir, METADATA_DIRECTORY);
+  return fs.startup.list(directory).some(({ name }) => {
+    // Formatting writes the first checkpoint.
+    if (name.endsWith('.checkpoint')) return name !== FIRST_CHECKPOINT;
+    return name.endsWith('.log') && fs.startup.stat(join(directory, name)).size > 0;
+  });
+}
+
+function severalMetadataLogs(fs: FileSystem, logDirs: readonly string[], holders: readonly string[]): DirectoryError {
+  const topicIds = new Set(logDirs.flatMap((path) => findLogs(fs, path).flatMap(({ topicId }) => topicId ?? [])));
+  const known = holders.map((path) => `${path} (${countMentioned(fs, path, topicIds)})`);
+  return new DirectoryError(
+    `${known.join(' and ')} each hold a metadata log; the number of this node's ${topicIds.size} topics that it knows is ` +
+      `in brackets. Only one can be right: move the ${METADATA_DIRECTORY} directory that knows fewer out of log.dirs, and ` +
+      'keep it until all topics are there',
+  );
+}
+
+/** The number of topics whose ids occur in the files of a metadata log. Ids are stored as plain bytes. */
+function countMentioned(fs: FileSystem, logDir: string, topicIds: ReadonlySet<string>): number {
+  const directory = join(logDir, METADATA_DIRECTORY);
+  const missing = new Set(topicIds);
+  for (const { name } of fs.startup.list(directory)) {
+    if (!/\.(log|checkpoint)$/.test(name)) continue;
+    const bytes = fs.startup.readFile(join(directory, name));
+    for (const id of missing) if (bytes?.includes(Buffer.from(id, 'base64url'))) missing.delete(id);
+  }
+  return topicIds.size - missing.size;
+}

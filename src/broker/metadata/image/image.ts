@@ -1,0 +1,221 @@
+/**
+ * The cluster's metadata at a committed offset. Images are immutable. Consecutive images share everything that did not
+ * change, and `MetadataDelta` contains the changes.
+ */
+import { ZERO_UUID } from '../../../../protocol/wire/uuid-text.ts';
+import type { ClientQuotas } from './client-quotas.ts';
+import type { MetadataRecord } from './records.ts';
+import type { ScramCredential } from './scram-credentials.ts';
+
+/** Kafka's codes of resource types in ConfigRecord and the config APIs. */
+export const ConfigResource = {
+  TOPIC: 2,
+  BROKER: 4,
+  BROKER_LOGGER: 8,
+  CLIENT_METRICS: 16,
+  GROUP: 32,
+} as const;
+
+/** The partition has no leader and is offline. */
+export const NO_LEADER = -1;
+/** Reserved directory ids: migrating from a broker without directory ids; not assigned yet; in an offline directory. */
+export const DirectoryId = {
+  MIGRATING: ZERO_UUID,
+  UNASSIGNED: 'AAAAAAAAAAAAAAAAAAAAAQ',
+  LOST: 'AAAAAAAAAAAAAAAAAAAAAg',
+} as const;
+
+export interface PartitionRegistration {
+  readonly partition: number;
+  readonly replicas: readonly number[];
+  readonly isr: readonly number[];
+  readonly removingReplicas: readonly number[];
+  readonly addingReplicas: readonly number[];
+  /** `NO_LEADER` if the partition is offline. */
+  readonly leader: number;
+  readonly leaderEpoch: number;
+  readonly partitionEpoch: number;
+  /** Directory ids in the order of `replicas`. */
+  readonly directories: readonly string[];
+  /** 0: recovered; 1: recovering from an unclean election. */
+  readonly leaderRecoveryState: number;
+  /** Eligible leader replicas (KIP-966). */
+  readonly elr: readonly number[];
+  readonly lastKnownElr: readonly number[];
+}
+
+export interface TopicImage {
+  readonly name: string;
+  readonly id: string;
+  /** Numbered from 0 without gaps. */
+  readonly partitions: ReadonlyMap<number, PartitionRegistration>;
+}
+
+export interface Endpoint {
+  readonly name: string;
+  readonly host: string;
+  readonly port: number;
+  /** Kafka's code: PLAINTEXT 0, SSL 1, SASL_PLAINTEXT 2, SASL_SSL 3. */
+  readonly securityProtocol: number;
+}
+
+export interface SupportedFeature {
+  readonly name: string;
+  readonly minSupportedVersion: number;
+  readonly maxSupportedVersion: number;
+}
+
+export interface BrokerRegistration {
+  readonly id: number;
+  /** The offset of the RegisterBrokerRecord. */
+  readonly epoch: number;
+  readonly incarnationId: string;
+  readonly endpoints: readonly Endpoint[];
+  readonly features: readonly SupportedFeature[];
+  readonly rack: string | null;
+  readonly fenced: boolean;
+  readonly inControlledShutdown: boolean;
+  readonly directories: readonly string[];
+  /** Null until the broker has reported its cordoned directories. */
+  readonly cordonedDirectories: readonly string[] | null;
+}
+
+/**
+ * Whether a broker's directory is online (KIP-858). If the broker registered before metadata.version had directories,
+ * all count as online.
+ */
+export function isOnlineDirectory(broker: Pick<BrokerRegistration, 'directories'>, directory: string): boolean {
+  if (directory === DirectoryId.UNASSIGNED || directory === DirectoryId.MIGRATING) return true;
+  if (directory === DirectoryId.LOST) return false;
+  return broker.directories.length === 0 || broker.directories.includes(directory);
+}
+
+/** Whether the directory with a broker's replica is online. */
+export function hasOnlineDirectory(
+  broker: Pick<BrokerRegistration, 'id' | 'directories'>,
+  { replicas, directories }: PartitionRegistration,
+): boolean {
+  const directory = directories[replicas.indexOf(broker.id)];
+  return directory === undefined || isOnlineDirectory(broker, directory);
+}
+
+/** Whether a broker has a directory for new replicas, one that is not cordoned (KIP-1066). */
+export function hasOpenDirectory({ directories, cordonedDirectories }: BrokerRegistration): boolean {
+  return directories.length === 0 || directories.some((id) => cordonedDirectories?.includes(id) !== true);
+}
+
+/** Whether clients see a replica as offline: its broker is fenced or gone, or its directory failed. */
+export function isReplicaOffline(image: MetadataImage, partition: PartitionRegistration, brokerId: number): boolean {
+  const broker = image.brokers.get(brokerId);
+  return broker === undefined || broker.fenced || !hasOnlineDirectory(broker, partition);
+}
+
+export interface ControllerRegistration {
+  readonly id: number;
+  readonly incarnationId: string;
+  readonly endpoints: readonly Endpoint[];
+  readonly features: readonly SupportedFeature[];
+}
+
+/** The configs of a resource as they were set. */
+export type Configs = ReadonlyMap<string, string>;
+
+export interface MetadataImage {
+  /** The last offset in this image; −1 if it is empty. */
+  readonly offset: number;
+  /** The leader epoch of that offset. */
+  readonly epoch: number;
+  readonly clusterId: string;
+  /** The quorum's leader when the image was created; −1 if unknown. */
+  readonly controllerId: number;
+  readonly topicsByName: ReadonlyMap<string, TopicImage>;
+  readonly topicsById: ReadonlyMap<string, TopicImage>;
+  readonly brokers: ReadonlyMap<number, BrokerRegistration>;
+  readonly controllers: ReadonlyMap<number, ControllerRegistration>;
+  /** Finalized feature levels, including `metadata.version` and `kraft.version`. */
+  readonly features: ReadonlyMap<string, number>;
+  /** The first producer id that is not in any allocated block. */
+  readonly nextProducerId: number;
+  /** By `configKey`. Resources without configs are missing. */
+  readonly configsByResource: ReadonlyMap<string, Configs>;
+  /** By `quotaKey`. Entities without quotas are missing. */
+  readonly clientQuotas: ReadonlyMap<string, ClientQuotas>;
+  /** By `scramKey`. */
+  readonly scramCredentials: ReadonlyMap<string, ScramCredential>;
+  /** Records that are not interpreted here (ACLs, tokens): the latest for each identity. */
+  readonly kept: ReadonlyMap<string, MetadataRecord>;
+  /** The dynamic configs of a resource, possibly empty. The cluster's default for brokers has the name ''. */
+  configs(resourceType: number, name: string): Configs;
+}
+
+export function configKey(resourceType: number, name: string): string {
+  return `${resourceType}:${name}`;
+}
+
+/** Parses a `configKey`. */
+export function configResource(key: string): { readonly type: number; readonly name: string } {
+  const colon = key.indexOf(':');
+  return { type: Number(key.slice(0, colon)), name: key.slice(colon + 1) };
+}
+
+const NO_CONFIGS: Configs = new Map();
+
+/** All properties of an image, without methods. */
+export type ImageFields = Omit<MetadataImage, 'configs'>;
+
+export function makeImage(fields: ImageFields): MetadataImage {
+  return {
+    ...fields,
+    configs: (resourceType, name) => fields.configsByResource.get(configKey(resourceType, name)) ?? NO_CONFIGS,
+  };
+}
+
+export function emptyImage(clusterId: string): MetadataImage {
+  return makeImage({
+    offset: -1,
+    epoch: 0,
+    clusterId,
+    controllerId: -1,
+    topicsByName: new Map(),
+    topicsById: new Map(),
+    brokers: new Map(),
+    controllers: new Map(),
+    features: new Map(),
+    nextProducerId: 0,
+    configsByResource: new Map(),
+    clientQuotas: new Map(),
+    scramCredentials: new Map(),
+    kept: new Map(),
+  });
+}
+
+/** A value before and after a change; null if it did not exist. */
+export interface Change<T> {
+  readonly before: T | null;
+  readonly after: T | null;
+}
+
+export interface TopicChange extends Change<TopicImage> {
+  /** Partitions that changed, were added or removed. */
+  readonly partitions: ReadonlyMap<number, Change<PartitionRegistration>>;
+}
+
+/** The changes between two images. A topic that was deleted and created again counts as two changes. */
+export interface MetadataDelta {
+  readonly from: MetadataImage;
+  /** By topic id. */
+  readonly topics: ReadonlyMap<string, TopicChange>;
+  /** By `configKey`. */
+  readonly configs: ReadonlyMap<string, Change<Configs>>;
+  readonly brokers: ReadonlyMap<number, Change<BrokerRegistration>>;
+  readonly controllers: ReadonlyMap<number, Change<ControllerRegistration>>;
+  readonly features: ReadonlyMap<string, Change<number>>;
+  /** By `quotaKey`. */
+  readonly clientQuotas: ReadonlyMap<string, Change<ClientQuotas>>;
+  /** By `scramKey`. */
+  readonly scramCredentials: ReadonlyMap<string, Change<ScramCredential>>;
+  readonly kept: ReadonlyMap<string, Change<MetadataRecord>>;
+}
+
+/** Listeners are called in order of their registration. Each one waits until the previous one's promise has settled. */
+export type ImageListener = (image: MetadataImage, delta: MetadataDelta) => void | Promise<void>;

@@ -1,0 +1,119 @@
+/**
+ * The records of `__cluster_metadata-0`. A decoded record keeps its frame (`record-frame.ts`), so that unsupported records can
+ * be passed on unchanged.
+ */
+import { abortTransactionRecord } from '../../../../protocol/schema/records/abort-transaction.ts';
+import { accessControlEntryRecord } from '../../../../protocol/schema/records/access-control-entry.ts';
+import { beginTransactionRecord } from '../../../../protocol/schema/records/begin-transaction.ts';
+import { brokerRegistrationChangeRecord } from '../../../../protocol/schema/records/broker-registration-change.ts';
+import { clearElrRecord } from '../../../../protocol/schema/records/clear-elr.ts';
+import { clientQuotaRecord } from '../../../../protocol/schema/records/client-quota.ts';
+import { configRecord } from '../../../../protocol/schema/records/config.ts';
+import { delegationTokenRecord } from '../../../../protocol/schema/records/delegation-token.ts';
+import { endTransactionRecord } from '../../../../protocol/schema/records/end-transaction.ts';
+import { featureLevelRecord } from '../../../../protocol/schema/records/feature-level.ts';
+import { fenceBrokerRecord } from '../../../../protocol/schema/records/fence-broker.ts';
+import { noOpRecord } from '../../../../protocol/schema/records/no-op.ts';
+import { partitionRecord } from '../../../../protocol/schema/records/partition.ts';
+import { partitionChangeRecord } from '../../../../protocol/schema/records/partition-change.ts';
+import { producerIdsRecord } from '../../../../protocol/schema/records/producer-ids.ts';
+import { registerBrokerRecord } from '../../../../protocol/schema/records/register-broker.ts';
+import { registerControllerRecord } from '../../../../protocol/schema/records/register-controller.ts';
+import { removeAccessControlEntryRecord } from '../../../../protocol/schema/records/remove-access-control-entry.ts';
+import { removeDelegationTokenRecord } from '../../../../protocol/schema/records/remove-delegation-token.ts';
+import { removeTopicRecord } from '../../../../protocol/schema/records/remove-topic.ts';
+import { removeUserScramCredentialRecord } from '../../../../protocol/schema/records/remove-user-scram-credential.ts';
+import { topicRecord } from '../../../../protocol/schema/records/topic.ts';
+import { unfenceBrokerRecord } from '../../../../protocol/schema/records/unfence-broker.ts';
+import { unregisterBrokerRecord } from '../../../../protocol/schema/records/unregister-broker.ts';
+import { unregisterControllerRecord } from '../../../../protocol/schema/records/unregister-controller.ts';
+import { userScramCredentialRecord } from '../../../../protocol/schema/records/user-scram-credential.ts';
+import { zkMigrationStateRecord } from '../../../../protocol/schema/records/zk-migration-state.ts';
+import type { Decoded, Encodable, Message } from '../../../../protocol/schema/table.ts';
+import { DecodeError } from '../../../../protocol/wire/decode-error.ts';
+import { openFrame, writeFrame } from './record-frame.ts';
+
+/** All records of the metadata log by Kafka's name. */
+export const metadataRecords = {
+  RegisterBrokerRecord: registerBrokerRecord,
+  UnregisterBrokerRecord: unregisterBrokerRecord,
+  TopicRecord: topicRecord,
+  PartitionRecord: partitionRecord,
+  ConfigRecord: configRecord,
+  PartitionChangeRecord: partitionChangeRecord,
+  FenceBrokerRecord: fenceBrokerRecord,
+  UnfenceBrokerRecord: unfenceBrokerRecord,
+  RemoveTopicRecord: removeTopicRecord,
+  DelegationTokenRecord: delegationTokenRecord,
+  UserScramCredentialRecord: userScramCredentialRecord,
+  FeatureLevelRecord: featureLevelRecord,
+  ClientQuotaRecord: clientQuotaRecord,
+  ProducerIdsRecord: producerIdsRecord,
+  BrokerRegistrationChangeRecord: brokerRegistrationChangeRecord,
+  AccessControlEntryRecord: accessControlEntryRecord,
+  RemoveAccessControlEntryRecord: removeAccessControlEntryRecord,
+  NoOpRecord: noOpRecord,
+  ZkMigrationStateRecord: zkMigrationStateRecord,
+  RemoveUserScramCredentialRecord: removeUserScramCredentialRecord,
+  BeginTransactionRecord: beginTransactionRecord,
+  EndTransactionRecord: endTransactionRecord,
+  AbortTransactionRecord: abortTransactionRecord,
+  RemoveDelegationTokenRecord: removeDelegationTokenRecord,
+  RegisterControllerRecord: registerControllerRecord,
+  ClearElrRecord: clearElrRecord,
+  UnregisterControllerRecord: unregisterControllerRecord,
+} as const;
+
+type Records = typeof metadataRecords;
+export type RecordType = keyof Records;
+
+/** A record of type `T` with its encoded frame. */
+export interface RecordOf<T extends RecordType> {
+  readonly type: T;
+  readonly version: number;
+  readonly value: Decoded<Records[T]>;
+  readonly frame: Buffer;
+}
+
+/** Any record of the metadata log. */
+export type MetadataRecord = { [T in RecordType]: RecordOf<T> }[RecordType];
+
+const typeByApiKey = new Map<number, RecordType>(
+  Object.entries(metadataRecords).map(([name, message]) => [message.apiKey!, name as RecordType]),
+);
+
+/** Creates a record that the controller decided on, in the same form as after decoding. */
+export function metadataRecord<T extends RecordType>(
+  type: T,
+  version: number,
+  value: Encodable<Records[T]>,
+): MetadataRecord {
+  return decodeRecord(recordFrame(type, version, value));
+}
+
+/** Encodes a record as a frame. */
+export function recordFrame<T extends RecordType>(type: T, version: number, value: Encodable<Records[T]>): Buffer {
+  const message: Message = metadataRecords[type];
+  return writeFrame(message, version, value);
+}
+
+/** The record's type does not exist in Kafka 4.4. */
+export class UnknownRecordError extends DecodeError {
+  readonly recordType: number;
+
+  constructor(recordType: number) {
+    super(`metadata record of unknown type ${recordType}`);
+    this.recordType = recordType;
+  }
+}
+
+/** Decodes a frame. Throws `DecodeError`, and `UnknownRecordError` for an unknown type. */
+export function decodeRecord(frame: Buffer): MetadataRecord {
+  const { apiKey, version, decode } = openFrame(frame);
+  const type = typeByApiKey.get(apiKey);
+  if (type === undefined) throw new UnknownRecordError(apiKey);
+  const message: Message = metadataRecords[type];
+  const value: unknown = decode(message);
+  // The cast is safe: `value` was decoded with the schema for `type`.
+  return { type, version, value, frame } as MetadataRecord;
+}

@@ -1,0 +1,44 @@
+/** SCRAM credentials (KIP-554) by mechanism and user, against which passwords are checked. */
+import { KafkaError } from '../../../../protocol/errors.ts';
+import { scramMechanisms } from '../../../../protocol/sasl/scram.ts';
+
+export interface ScramCredential {
+  readonly user: string;
+  /** A `type` of `scramMechanisms`. */
+  readonly mechanism: number;
+  readonly salt: Buffer;
+  readonly storedKey: Buffer;
+  readonly serverKey: Buffer;
+  readonly iterations: number;
+}
+
+export function scramKey(mechanism: number, user: string): string {
+  return `${mechanism}:${user}`;
+}
+
+export interface DescribedScramUser {
+  readonly user: string;
+  /** RESOURCE_NOT_FOUND, or DUPLICATE_RESOURCE for a user that occurs twice in the request. */
+  readonly error: KafkaError | null;
+  readonly credentials: readonly ScramCredential[];
+}
+
+/** The answer to DescribeUserScramCredentials (`ScramImage.describe`). An empty `users` means all. */
+export function describeScramUsers(
+  credentials: ReadonlyMap<string, ScramCredential>,
+  users: readonly string[],
+): DescribedScramUser[] {
+  const asked = users.length === 0 ? new Set(Array.from(credentials.values(), ({ user }) => user)) : users;
+  const times = new Map<string, number>();
+  for (const user of asked) times.set(user, (times.get(user) ?? 0) + 1);
+  return Array.from(times, ([user, count]) => {
+    if (count > 1) {
+      const message = `Cannot describe SCRAM credentials for the same user twice in a single request: ${user}`;
+      return { user, error: new KafkaError('DUPLICATE_RESOURCE', message), credentials: [] };
+    }
+    const found = scramMechanisms.flatMap(({ type }) => credentials.get(scramKey(type, user)) ?? []);
+    if (found.length > 0) return { user, error: null, credentials: found };
+    const message = `Attempt to describe a user credential that does not exist: ${user}`;
+    return { user, error: new KafkaError('RESOURCE_NOT_FOUND', message), credentials: [] };
+  });
+}

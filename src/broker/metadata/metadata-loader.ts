@@ -1,0 +1,250 @@
+/**
+ * Builds images from committed batches and passes them to listeners. Listeners run one after another, in order of
+ * registration, and the next image waits until all have finished. Batches committed meanwhile are combined into one
+ * image. Records of a metadata transaction (KIP-868) take effect at its end.
+ */
+import { DecodeError } from '../../../protocol/wire/decode-error.ts';
+import type { Logger } from '../../common/platform/logging/logger.ts';
+import type { LoggedBatch } from '../raft/logged-batch.ts';
+import type { OffsetAndEpoch } from '../raft/messages.ts';
+import { KRAFT_VERSION } from './features.ts';
+import { emptyImage, type ImageListener, type MetadataImage } from './image/image.ts';
+import { deltaBetween, ImageBuilder } from './image/image-builder.ts';
+import { decodeRecord, type MetadataRecord, UnknownRecordError } from './image/records.ts';
+
+interface Waiter {
+  readonly isAwaited: (image: MetadataImage) => boolean;
+  readonly resolve: () => void;
+  readonly reject: (failure: Error) => void;
+}
+
+export interface MetadataLoaderOptions {
+  readonly clusterId: string;
+  readonly logger: Logger;
+  /** Called once if a record cannot be replayed or a listener fails. The image is invalid from then on. */
+  readonly onFailure: (failure: Error) => void;
+}
+
+export class MetadataLoader {
+  readonly #options: MetadataLoaderOptions;
+  /** The image that listeners got last. */
+  #image: MetadataImage;
+  /** The last image that all listeners have handled. */
+  #applied: MetadataImage;
+  /**
+   * The image that the builder started with: `#image`, a newer one that listeners have not received yet, or an empty
+   * one for a snapshot.
+   */
+  #base: MetadataImage;
+  #builder: ImageBuilder;
+  /** The records of an open transaction. */
+  #transaction: MetadataRecord[] | undefined;
+  #offset = -1;
+  #epoch = 0;
+  #controllerId = -1;
+  readonly #listeners: ImageListener[] = [];
+  readonly #joining: { readonly listener: ImageListener; readonly resolve: () => void }[] = [];
+  #waiters: Waiter[] = [];
+  #running = false;
+  #failure: Error | undefined;
+
+  constructor(options: MetadataLoaderOptions) {
+    this.#options = options;
+    this.#image = emptyImage(options.clusterId);
+    this.#applied = this.#image;
+    this.#base = this.#image;
+    this.#builder = new ImageBuilder(this.#base);
+  }
+
+  /** The latest image passed to listeners. Some of them may still be processing it. */
+  get image(): MetadataImage {
+    return this.#image;
+  }
+
+  /** The last image that all listeners have handled. */
+  get applied(): MetadataImage {
+    return this.#applied;
+  }
+
+  /** The image of everything committed so far. Does not wait for listeners, which get it later. */
+  committedImage(): MetadataImage {
+    if (this.#base.offset < this.#offset) this.#buildImage();
+    return this.#base;
+  }
+
+  /** Whether a transaction is open. The next leader must abort it. */
+  get isInTransaction(): boolean {
+    return this.#transaction !== undefined;
+  }
+
+  /** Replays a batch without publishing it, during loading. */
+  replay(batch: LoggedBatch): void {
+    for (const control of batch.controls) {
+      if (control.type === 'kraftVersion') this.#builder.setFeature(KRAFT_VERSION, control.kraftVersion);
+    }
+    batch.frames.forEach((frame, i) => {
+      this.#replayRecord(frame, batch.baseOffset + i);
+    });
+    if (this.#transaction === undefined) {
+      this.#offset = batch.lastOffset;
+      this.#epoch = batch.epoch;
+    }
+  }
+
+  /** Replaces the state with a snapshot, without publishing it. */
+  loadSnapshot(content: readonly LoggedBatch[], { endOffset, epoch }: OffsetAndEpoch): void {
+    this.#base = emptyImage(this.#options.clusterId);
+    this.#builder = new ImageBuilder(this.#base);
+    this.#transaction = undefined;
+    for (const batch of content) this.replay(batch);
+    this.#offset = endOffset - 1;
+    this.#epoch = epoch;
+  }
+
+  /** Passes replayed changes to the listeners. */
+  publish(): void {
+    if (this.#failure === undefined) this.#run();
+  }
+
+  /** Creates the first image, before there are listeners. */
+  publishLoaded(controllerId: number): void {
+    this.#controllerId = controllerId;
+    this.#image = this.committedImage();
+    this.#handled();
+  }
+
+  /** Replays a committed batch and publishes it. */
+  commit(batch: LoggedBatch, controllerId: number): void {
+    if (this.#failure !== undefined) return;
+    this.#controllerId = controllerId;
+    try {
+      this.replay(batch);
+    } catch (failure) {
+      this.#fail(failure, `replaying the batch at offset ${batch.baseOffset} failed`);
+      return;
+    }
+    this.#run();
+  }
+
+  /**
+   * Resolves when every listener has handled an image for which `isAwaited` returns true. Listeners must not await
+   * this.
+   */
+  until(isAwaited: (image: MetadataImage) => boolean): Promise<void> {
+    if (this.#failure !== undefined) return Promise.reject(this.#failure);
+    if (isAwaited(this.#applied)) return Promise.resolve();
+    return new Promise((resolve, reject) => this.#waiters.push({ isAwaited, resolve, reject }));
+  }
+
+  /** Resolves when `listener` has processed the current image. */
+  addListener(listener: ImageListener): Promise<void> {
+    return new Promise((resolve) => {
+      this.#joining.push({ listener, resolve });
+      this.#run();
+    });
+  }
+
+  #replayRecord(frame: Buffer, offset: number): void {
+    let record: MetadataRecord;
+    try {
+      record = decodeRecord(frame);
+    } catch (failure) {
+      if (failure instanceof UnknownRecordError) {
+        this.#options.logger.warn(
+          { offset, recordType: failure.recordType },
+          'skipped a metadata record of unknown type',
+        );
+        return;
+      }
+      if (!(failure instanceof DecodeError)) throw failure;
+      throw new Error(`the metadata record at offset ${offset} cannot be read: ${failure.message}`, { cause: failure });
+    }
+    switch (record.type) {
+      case 'BeginTransactionRecord':
+        this.#transaction = [];
+        break;
+      case 'AbortTransactionRecord':
+        this.#transaction = undefined;
+        break;
+      case 'EndTransactionRecord':
+        for (const each of this.#transaction ?? []) this.#builder.replay(each);
+        this.#transaction = undefined;
+        break;
+      default:
+        if (this.#transaction === undefined) this.#builder.replay(record);
+        else this.#transaction.push(record);
+    }
+  }
+
+  #run(): void {
+    if (this.#running || this.#failure !== undefined) return;
+    this.#running = true;
+    void this.#publishAll();
+  }
+
+  async #publishAll(): Promise<void> {
+    try {
+      while (this.#image.offset < this.#offset || this.#joining.length > 0) {
+        if (this.#image.offset < this.#offset) {
+          const { image, delta } = this.#nextImage();
+          for (const listener of this.#listeners) await listener(image, delta);
+          this.#handled();
+        }
+        for (let next = this.#joining.shift(); next !== undefined; next = this.#joining.shift()) {
+          const image = this.#image;
+          await next.listener(image, deltaBetween(emptyImage(image.clusterId), image));
+          this.#listeners.push(next.listener);
+          next.resolve();
+          // The listener also needs batches that were committed meanwhile.
+          if (image.offset < this.#offset) break;
+        }
+      }
+      this.#running = false;
+    } catch (failure) {
+      this.#running = false;
+      this.#fail(failure, 'a listener of metadata images failed');
+    }
+  }
+
+  /** Creates the next image for the listeners. */
+  #nextImage(): ReturnType<ImageBuilder['build']> {
+    const before = this.#image;
+    const isNext = this.#base === before;
+    const built = this.#base.offset < this.#offset ? this.#buildImage() : undefined;
+    this.#image = this.#base;
+    const delta = isNext && built !== undefined ? built.delta : deltaBetween(before, this.#image);
+    return { image: this.#image, delta };
+  }
+
+  #buildImage(): ReturnType<ImageBuilder['build']> {
+    const built = this.#builder.build({
+      offset: this.#offset,
+      epoch: this.#epoch,
+      controllerId: this.#controllerId,
+    });
+    this.#base = built.image;
+    this.#builder = new ImageBuilder(this.#base);
+    return built;
+  }
+
+  #handled(): void {
+    const image = this.#image;
+    this.#applied = image;
+    if (this.#waiters.length === 0) return;
+    const waiters = this.#waiters;
+    this.#waiters = [];
+    for (const waiter of waiters) {
+      if (waiter.isAwaited(image)) waiter.resolve();
+      else this.#waiters.push(waiter);
+    }
+  }
+
+  #fail(failure: unknown, what: string): void {
+    const failed = new Error(what, { cause: failure });
+    this.#failure = failed;
+    this.#options.logger.error({ err: failure }, what);
+    for (const { reject } of this.#waiters) reject(failed);
+    this.#waiters = [];
+    this.#options.onFailure(failed);
+  }
+}

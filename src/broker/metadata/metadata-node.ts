@@ -1,0 +1,369 @@
+/**
+ * The metadata part of a node. Checks or formats its directories, opens its replica of the metadata log, and builds
+ * immutable images from it. The node can be a voter or an observer, a leader or a follower. While it leads, its
+ * controller is active.
+ */
+import { join } from 'node:path';
+import type { Clock } from '../../common/platform/clock.ts';
+import { type FileSystem, isOfFileSystem } from '../../common/platform/files/file-system.ts';
+import type { Logger } from '../../common/platform/logging/logger.ts';
+import type { Random } from '../../common/platform/random.ts';
+import { FIRST_CHECKPOINT, readCheckpoint } from '../raft/checkpoint.ts';
+import { KRaftNode } from '../raft/kraft-node.ts';
+import type { Voters } from '../raft/logged-batch.ts';
+import type { Peer, RaftNetwork } from '../raft/messages.ts';
+import { openRaftLog, type RaftLogOptions } from '../raft/open-raft-log.ts';
+import { quorumStateFile, rememberedVoters } from '../raft/quorum-state.ts';
+import { defaultRaftConfig, type RaftConfig } from '../raft/raft-config.ts';
+import { METADATA_DIRECTORY, type RaftLog } from '../raft/raft-log.ts';
+import { NO_DIRECTORY, type ReplicaKey } from '../raft/replica-key.ts';
+import { SnapshotFiles } from '../raft/snapshot-store.ts';
+import { describeVoters, voterWithId } from '../raft/voter-set.ts';
+import type { ControllerConfig } from './controller-config.ts';
+import { previousBrokerEpoch } from './directories/clean-shutdown.ts';
+import { type DataDirectoriesOptions, openDataDirectories } from './directories/data-directories.ts';
+import { DirectoryError } from './directories/meta-properties.ts';
+import { checkMetadataAge, committedOffset, followedOffset } from './directories/metadata-log-check.ts';
+import { bootstrapRecords, voterAt } from './directories/write-metadata.ts';
+import { unsupportedFeature } from './features.ts';
+import type { Endpoint, ImageListener, MetadataImage } from './image/image.ts';
+import type { MetadataLoader } from './metadata-loader.ts';
+import { QuorumController } from './quorum-controller.ts';
+import { QuorumListener } from './quorum-listener.ts';
+import { defaultSnapshotConfig, type SnapshotConfig, SnapshotGenerator } from './snapshot-generator.ts';
+
+export interface MetadataNodeOptions {
+  readonly nodeId: number;
+  /** Absolute paths of the usable `log.dirs`. */
+  readonly logDirs: readonly string[];
+  /** `metadata.log.dir`, by default the first of `log.dirs`. */
+  readonly metadataLogDir: string;
+  /** See `DataDirectoriesOptions`. */
+  readonly clusterId?: string;
+  readonly firstStart?: DataDirectoriesOptions['firstStart'];
+  /** Where other nodes reach this node's controller. By default the addresses in the voter set stay. */
+  readonly controllerEndpoints?: readonly Endpoint[];
+  readonly config: ControllerConfig;
+  readonly fs: FileSystem;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly logger: Logger;
+  /** `controller.quorum.*`, by default Kafka's defaults. */
+  readonly raftConfig?: RaftConfig;
+  /** `metadata.log.*` and `metadata.max.retention.*`, by default Kafka's defaults. */
+  readonly snapshotConfig?: SnapshotConfig;
+  readonly logSegments?: RaftLogOptions['segments'];
+  /** The way to other nodes of the quorum. Undefined if no other node can reach this one. */
+  readonly quorum?: {
+    /** Closed together with the node. */
+    readonly network: RaftNetwork & { close(): void };
+    /** `controller.quorum.voters`. Used while the log contains no voters. */
+    readonly staticVoters: Voters;
+    /** The nodes to ask while no leader is known. */
+    readonly bootstrap: readonly Peer[];
+    /** See `RaftCoreOptions`. */
+    readonly joinsQuorum: boolean;
+  };
+  /** Whether the process of a broker with these endpoints has certainly ended. Default: it is never known. */
+  readonly hasEnded?: (broker: readonly Endpoint[]) => Promise<boolean>;
+  /** Opens the log in `__cluster_metadata-0`. By default that is a log of `src/broker/log`. */
+  readonly openLog?: (options: RaftLogOptions) => Promise<RaftLog>;
+  /** Called once if the metadata log can no longer be written or replayed. The node must then stop. */
+  readonly onFatal: (failure: Error) => void;
+}
+
+/** Stands for the address of a controller that no other node can reach. */
+const DEFAULT_CONTROLLER_ENDPOINT = { name: 'CONTROLLER', host: 'localhost', port: 9093 };
+const PLAINTEXT = 0;
+
+interface Parts {
+  readonly clusterId: string;
+  readonly directoryIds: ReadonlyMap<string, string>;
+  readonly previousBrokerEpoch: number;
+  readonly raft: KRaftNode;
+  readonly listener: QuorumListener;
+  readonly controller: QuorumController;
+  readonly generator: SnapshotGenerator;
+  readonly closeNetwork: () => void;
+}
+
+/** An election takes less than this, so it is time to say why a start does not go on. */
+const PATIENCE_MS = 5000;
+
+export class MetadataNode {
+  readonly nodeId: number;
+  readonly clusterId: string;
+  /** The directory ids of `logDirs` and the metadata directory, by path. */
+  readonly directoryIds: ReadonlyMap<string, string>;
+  /** The broker epoch before the last shutdown, or −1 if that was not clean. */
+  readonly previousBrokerEpoch: number;
+  /** Answers NOT_CONTROLLER while this node does not lead. */
+  readonly controller: QuorumController;
+  /** This node's part in the quorum, which answers requests of other nodes. */
+  readonly quorum: KRaftNode;
+  readonly #listener: QuorumListener;
+  readonly #loader: MetadataLoader;
+  readonly #generator: SnapshotGenerator;
+  readonly #closeNetwork: () => void;
+
+  private constructor(nodeId: number, parts: Parts) {
+    this.nodeId = nodeId;
+    this.clusterId = parts.clusterId;
+    this.directoryIds = parts.directoryIds;
+    this.previousBrokerEpoch = parts.previousBrokerEpoch;
+    this.controller = parts.controller;
+    this.quorum = parts.raft;
+    this.#listener = parts.listener;
+    this.#loader = parts.listener.loader;
+    this.#generator = parts.generator;
+    this.#closeNetwork = parts.closeNetwork;
+  }
+
+  /**
+   * Resolves when this node takes part in the quorum. From then on other nodes can send requests, and may need to
+   * before it is `ready`.
+   */
+  static async open(options: MetadataNodeOptions): Promise<MetadataNode> {
+    const { nodeId, fs, clock, random, logger, config, metadataLogDir, quorum } = options;
+    const { controllerEndpoints: own = [] } = options;
+    const [endpoint = DEFAULT_CONTROLLER_ENDPOINT] = own;
+    const { clusterId, directoryIds } = await openDataDirectories({ ...options, controllerEndpoint: endpoint });
+    const directory = join(metadataLogDir, METADATA_DIRECTORY);
+    await fs.makeDirectory(directory);
+    const previousEpoch = previousBrokerEpoch(fs, options.logDirs);
+    const snapshots = await SnapshotFiles.open(fs, directory, random);
+    let staticVoters = quorum?.staticVoters ?? [];
+    // Without a configured quorum, a node with static voters may only go on alone if it was alone before.
+    if (staticVoters.length === 0 && rememberedVoters(fs, directory)?.join() === String(nodeId)) {
+      staticVoters = [voterAt({ id: nodeId, directoryId: NO_DIRECTORY }, endpoint)];
+    }
+    const openLog = options.openLog ?? openRaftLog;
+    const log = await readingFrom(
+      directory,
+      openLog({
+        directory,
+        fs,
+        clock,
+        random,
+        logger,
+        segments: options.logSegments,
+        committedOffset: committedOffset(fs, options.logDirs),
+      }),
+    );
+    const local = { id: nodeId, directoryId: directoryIds.get(metadataLogDir)! };
+    const listener = new QuorumListener({
+      clusterId,
+      logger,
+      followedOffset: followedOffset(fs, options.logDirs),
+      bootstrap: () => readBootstrap(fs, metadataLogDir),
+      onFatal: options.onFatal,
+    });
+    const { loader } = listener;
+    const opened = KRaftNode.open({
+      local,
+      clusterId,
+      log,
+      snapshots,
+      clock,
+      random,
+      logger,
+      config: options.raftConfig ?? defaultRaftConfig,
+      store: quorumStateFile(fs, directory),
+      staticVoters,
+      bootstrap: quorum?.bootstrap ?? [],
+      joinsQuorum: quorum?.joinsQuorum ?? false,
+      network: quorum?.network ?? noNetwork,
+      listenerName: endpoint.name,
+      listener,
+      onFailure: (failure) => listener.fail(failure),
+    });
+    const raft = await readingFrom(directory, opened);
+    const generator = new SnapshotGenerator({
+      raft,
+      log,
+      snapshots,
+      clock,
+      logger,
+      config: options.snapshotConfig ?? defaultSnapshotConfig,
+    });
+    const known = () =>
+      voterWithId(raft.voters, nodeId)?.endpoints.map((at) => ({ ...at, securityProtocol: PLAINTEXT }));
+    const endpoints = () => (own.length > 0 ? own : (known() ?? []));
+    const { hasEnded = () => Promise.resolve(false) } = options;
+    const controller = new QuorumController({ raft, loader, config, endpoints, hasEnded, clock, random, logger });
+    listener.connect({ raft, controller, generator });
+    const node = new MetadataNode(nodeId, {
+      clusterId,
+      directoryIds,
+      raft,
+      listener,
+      controller,
+      generator,
+      previousBrokerEpoch: previousEpoch,
+      closeNetwork: () => quorum?.network.close(),
+    });
+    try {
+      const others = [...raft.voters.filter(({ voterId }) => voterId !== nodeId), ...(quorum?.bootstrap ?? [])];
+      if (quorum === undefined || others.length === 0) requireOnlyVoter(raft, local, directory);
+      if (raft.isOnlyVoter) {
+        await readingFrom(directory, raft.load());
+        const image = loader.committedImage();
+        checkFeatures(image, directory);
+        checkMetadataAge(fs, options, image.offset);
+      }
+      raft.start(own.map(({ name, host, port }) => ({ name, host, port })));
+      node.#explainWait(options);
+    } catch (failure) {
+      await node.close();
+      throw failure;
+    }
+    return node;
+  }
+
+  /** Logs why there is no leader, when that takes longer than an election. */
+  #explainWait({ clock, logger, quorum }: MetadataNodeOptions): void {
+    const patience = clock.after(PATIENCE_MS, () => {
+      const reason = this.quorum.leaderId >= 0 ? undefined : whyNoLeader(this.quorum, quorum?.bootstrap ?? []);
+      if (reason !== undefined) logger.warn({}, `there is no active controller: ${reason}`);
+    });
+    const cancel = (): void => patience.cancel();
+    this.#listener.loaded.then(cancel, cancel);
+  }
+
+  /**
+   * Resolves when this node has an image of everything that was committed before it started. For that the quorum needs
+   * a leader.
+   */
+  async ready(): Promise<void> {
+    await this.#listener.loaded;
+    checkFeatures(this.image(), METADATA_DIRECTORY);
+  }
+
+  /**
+   * The image that the logs of this node had followed before it started. They have all partitions of the image, and none
+   * that were created later. Undefined if unknown. To be called once, when the node is ready.
+   */
+  takeFollowedImage(): MetadataImage | undefined {
+    return this.#listener.takeFollowedImage();
+  }
+
+  /** The latest image that was passed to this node's listeners. */
+  image(): MetadataImage {
+    return this.#loader.image;
+  }
+
+  /** The image of everything that is committed. Listeners may not have received it yet. */
+  committedImage(): MetadataImage {
+    return this.#loader.committedImage();
+  }
+
+  /** The latest image that this node's listeners have handled. */
+  appliedImage(): MetadataImage {
+    return this.#loader.applied;
+  }
+
+  /** Calls back when this node learns of another active controller, or that there is none. See `quorum.leader`. */
+  onControllerChange(callback: () => void): void {
+    this.#listener.onControllerChange(callback);
+  }
+
+  /**
+   * Calls `listener` first with the whole image as a delta from an empty one, then with every change. Listeners are
+   * called and awaited in the order in which they were added.
+   */
+  addListener(listener: ImageListener): Promise<void> {
+    return this.#loader.addListener(listener);
+  }
+
+  /**
+   * Resolves when this node's listeners have handled an image for which `isAwaited` returns true. Listeners must not
+   * await this.
+   */
+  applied(isAwaited: (image: MetadataImage) => boolean): Promise<void> {
+    return this.#loader.until(isAwaited);
+  }
+
+  /**
+   * Resolves when this node's listeners have handled everything that it knows to be committed. Listeners must not await
+   * this.
+   */
+  caughtUp(): Promise<void> {
+    const endOffset = this.quorum.highWatermark ?? 0;
+    return this.applied(({ offset }) => offset >= endOffset - 1);
+  }
+
+  /** Hands leadership over if there is another voter, then flushes and closes the metadata log. */
+  async close(): Promise<void> {
+    this.#listener.close();
+    this.controller.close();
+    await this.#generator.close();
+    await this.quorum.close();
+    this.#closeNetwork();
+  }
+}
+
+const noNetwork: RaftNetwork = {
+  send: (peer) => Promise.reject(new Error(`no way to node ${peer.id}`)),
+};
+
+function requireOnlyVoter({ voters, isOnlyVoter }: KRaftNode, local: ReplicaKey, directory: string): void {
+  if (isOnlyVoter) return;
+  if (voters.length === 0) {
+    throw new DirectoryError(
+      `the metadata log in ${directory} names no voters, and neither does the configuration: set ` +
+        'controller.quorum.bootstrap.servers, or controller.quorum.voters if the voters are static',
+    );
+  }
+  throw new Error(
+    `the metadata log in ${directory} is of a quorum whose voters are ${describeVoters(voters)}; node ${local.id} ` +
+      `(directory ${local.directoryId}) can only lead a quorum of which it is the one voter. To take part in a larger ` +
+      'one, it needs a listener for controllers and controller.quorum.bootstrap.servers',
+  );
+}
+
+/** Undefined for a new static voter, which explains its wait by itself. */
+function whyNoLeader({ voters, nextOffset, kraftVersion }: KRaftNode, bootstrap: readonly Peer[]): string | undefined {
+  if (voters.length > 0) {
+    if (nextOffset === 0 && kraftVersion === 0) return undefined;
+    const ids = voters.map(({ voterId }) => voterId).join(', ');
+    return `this node waits until most of the controllers ${ids} run, with their data`;
+  }
+  const asked = bootstrap.flatMap(({ endpoints }) => endpoints.map(({ host, port }) => `${host}:${port}`));
+  return (
+    `this node has no metadata yet and asks ${asked.join(', ')}. If none of them has data, nobody has founded the cluster: ` +
+    'format the directories of one controller with samsa format --standalone'
+  );
+}
+
+/** Errors about damaged metadata name the directory and what to do. */
+async function readingFrom<T>(directory: string, work: Promise<T>): Promise<T> {
+  try {
+    return await work;
+  } catch (cause) {
+    if (!(cause instanceof Error) || isOfFileSystem(cause)) throw cause;
+    const message =
+      `the metadata in ${directory} cannot be read: ${cause.message}. Restore the directory from a backup. If other controllers run, ` +
+      'you can instead move the log dirs of this node away, and start it with empty ones: it copies what other brokers have';
+    throw new Error(message, { cause });
+  }
+}
+
+function checkFeatures(image: MetadataImage, directory: string): void {
+  for (const [name, level] of image.features) {
+    const reason = unsupportedFeature(name, level);
+    if (reason !== undefined) throw new Error(`the metadata in ${directory} cannot be served: ${reason}`);
+  }
+}
+
+/**
+ * The first records of a new cluster, which were written when the directory was formatted: into the log's first checkpoint
+ * (KIP-1170), and before Kafka 4.4 into a file of their own.
+ */
+function readBootstrap(fs: FileSystem, metadataLogDir: string): readonly Buffer[] {
+  const framesIn = (directory: string, name: string): Buffer[] =>
+    readCheckpoint(fs, directory, name)?.flatMap(({ frames }) => frames) ?? [];
+  const inLog = framesIn(join(metadataLogDir, METADATA_DIRECTORY), FIRST_CHECKPOINT);
+  if (inLog.length > 0) return inLog;
+  const inFile = framesIn(metadataLogDir, 'bootstrap.checkpoint');
+  return inFile.length > 0 ? inFile : bootstrapRecords();
+}

@@ -1,0 +1,388 @@
+/**
+ * The active controller. It decides on its own state, appends the records, replays them at once, and answers when they
+ * are committed. It never waits for the node's image listeners. Decision and replay happen in the same turn of the
+ * event loop, so each decision sees the result of all earlier ones, committed or not. If an append fails, the state is
+ * reset to the committed image and the controller stops.
+ */
+import { KafkaError } from '../../../protocol/errors.ts';
+import { BackgroundTasks } from '../../common/async/background-tasks.ts';
+import type { Clock } from '../../common/platform/clock.ts';
+import type { Logger } from '../../common/platform/logging/logger.ts';
+import { type Random, randomUuid } from '../../common/platform/random.ts';
+import type { KRaftNode } from '../raft/kraft-node.ts';
+import { type BrokerConnection, BrokerSessions } from './broker-sessions.ts';
+import { inBatches } from './control/batches.ts';
+import { checkRegistration, fenceBroker, registerBroker, unregisterBroker } from './control/broker-control.ts';
+import { brokerHeartbeat } from './control/broker-heartbeat.ts';
+import {
+  APART,
+  type Decision,
+  type DecisionPorts,
+  OF_A_USER,
+  RecordWriter,
+  WHOLE,
+  type Writing,
+} from './control/decision.ts';
+import { type FeatureUpdates, updateFeatures } from './control/feature-control.ts';
+import { followingChanges } from './control/growing-topics.ts';
+import { electPreferredLeaders, electUncleanLeaders } from './control/leader-election.ts';
+import { expiredTokens } from './control/token-control.ts';
+import { isElrEnabled, MIN_ISR } from './control/topic-configs.ts';
+import type { Controller } from './controller.ts';
+import type { ControllerConfig } from './controller-config.ts';
+import type {
+  BrokerHeartbeatReply,
+  BrokerHeartbeatRequest,
+  BrokerRegistrationRequest,
+  ControllerRegistrationRequest,
+} from './controller-requests.ts';
+import { METADATA_VERSION, MetadataVersion, supportedFeatures } from './features.ts';
+import { ConfigResource, type Endpoint, type MetadataImage } from './image/image.ts';
+import { ImageBuilder } from './image/image-builder.ts';
+import { decodeRecord, type MetadataRecord } from './image/records.ts';
+import type { MetadataLoader } from './metadata-loader.ts';
+
+/** The recovery state of a partition with a leader that was out of sync. */
+const RECOVERING = 1;
+/**
+ * Brokers that have not sent a heartbeat to a new active controller after this time may have ended together with the
+ * previous one.
+ */
+const FIRST_HEARTBEATS_MS = 100;
+
+export interface QuorumControllerOptions {
+  readonly raft: KRaftNode;
+  readonly loader: MetadataLoader;
+  readonly config: ControllerConfig;
+  /** The addresses of this controller. */
+  readonly endpoints: () => readonly Endpoint[];
+  /** Whether the process of a broker with these endpoints has certainly ended. */
+  readonly hasEnded: (broker: readonly Endpoint[]) => Promise<boolean>;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly logger: Logger;
+}
+
+export class QuorumController implements Controller {
+  readonly #options: QuorumControllerOptions;
+  readonly #raft: KRaftNode;
+  readonly #loader: MetadataLoader;
+  /** Includes uncommitted records. */
+  #state: MetadataImage;
+  readonly #sessions: BrokerSessions;
+  readonly #tasks: BackgroundTasks;
+  readonly #incarnationId: string;
+  /** Whether no records were appended since the last check of the NoOpRecord task. */
+  #isIdle = true;
+  /** True from `activate` until the leadership is lost. */
+  #isActive = false;
+  #uncleanElections = 0;
+
+  constructor(options: QuorumControllerOptions) {
+    this.#options = options;
+    this.#raft = options.raft;
+    this.#loader = options.loader;
+    this.#state = options.loader.image;
+    const { clock, logger, raft, config } = options;
+    this.#sessions = new BrokerSessions({
+      clock,
+      timeoutMs: config.brokerSessionTimeoutMs,
+      localBrokerId: raft.nodeId,
+      onDisconnect: (brokerId) => this.#checkProcess(brokerId),
+    });
+    this.#tasks = new BackgroundTasks(clock, logger);
+    this.#incarnationId = randomUuid(options.random);
+  }
+
+  /** Elections of leaders that were out of sync, by this controller. */
+  get uncleanElections(): number {
+    return this.#uncleanElections;
+  }
+
+  /**
+   * Begins this controller's term: aborts an open transaction, writes the first records of a new cluster, and registers
+   * the controller. Resolves when this is committed.
+   */
+  async activate(bootstrap: readonly Buffer[]): Promise<void> {
+    this.#isActive = true;
+    this.#state = this.#loader.committedImage();
+    if (this.#loader.isInTransaction) {
+      this.#append([new RecordWriter(this.#state).write('AbortTransactionRecord', { reason: 'Controller failover' })]);
+    }
+    if (!this.#state.features.has(METADATA_VERSION)) this.#bootstrap(bootstrap.map(decodeRecord));
+    this.#register();
+    this.#sessions.begin([...this.#state.brokers.values()].filter(({ fenced }) => !fenced).map(({ id }) => id));
+    // The process of the previous controller may have been a broker, too.
+    for (const { voterId } of this.#raft.voters) this.#checkProcess(voterId);
+    const { epoch } = this.#raft;
+    await this.#raft.committed();
+    if (this.#isActive && this.#raft.epoch === epoch) this.#startTasks();
+  }
+
+  /**
+   * The registration of this controller process that `image` lacks. Undefined if it is complete, or if metadata.version
+   * does not support it.
+   */
+  missingRegistration({ features, controllers }: MetadataImage): ControllerRegistrationRequest | undefined {
+    const { nodeId } = this.#raft;
+    if ((features.get(METADATA_VERSION) ?? 0) < MetadataVersion.CONTROLLER_REGISTRATION) return undefined;
+    if (controllers.get(nodeId)?.incarnationId === this.#incarnationId) return undefined;
+    return {
+      controllerId: nodeId,
+      incarnationId: this.#incarnationId,
+      zkMigrationReady: false,
+      endPoints: this.#options.endpoints(),
+      features: supportedFeatures,
+    };
+  }
+
+  #register(): void {
+    const registration = this.missingRegistration(this.#state);
+    if (registration === undefined) return;
+    this.#append([new RecordWriter(this.#state).write('RegisterControllerRecord', registration)]);
+  }
+
+  /** Stops periodic tasks. */
+  close(): void {
+    this.#isActive = false;
+    this.#tasks.stop();
+  }
+
+  #startTasks(): void {
+    this.#tasks.stop();
+    const { brokerSessionTimeoutMs, metadataMaxIdleIntervalMs } = this.#options.config;
+    const { leaderImbalanceCheckIntervalMs, uncleanLeaderElectionIntervalMs } = this.#options.config;
+    // The same interval as Kafka's: a fraction of the session time-out.
+    this.#tasks.every(
+      Math.max(1, brokerSessionTimeoutMs / 8),
+      'fencing silent brokers',
+      () => this.#fenceSilentBrokers(),
+      FIRST_HEARTBEATS_MS,
+    );
+    if (leaderImbalanceCheckIntervalMs !== null) {
+      this.#tasks.every(leaderImbalanceCheckIntervalMs, 'electing preferred leaders', () =>
+        this.#electInRounds(electPreferredLeaders),
+      );
+    }
+    this.#tasks.every(uncleanLeaderElectionIntervalMs, 'electing leaders for offline partitions', () =>
+      this.#electInRounds(electUncleanLeaders),
+    );
+    const { secretKey, expiryCheckIntervalMs } = this.#options.config.tokens;
+    if (secretKey !== null) {
+      this.#tasks.every(expiryCheckIntervalMs, 'expiring delegation tokens', () => this.#expireTokens());
+    }
+    if (metadataMaxIdleIntervalMs > 0) {
+      this.#tasks.every(metadataMaxIdleIntervalMs, 'writing a record while idle', () => this.#writeNoOp());
+    }
+  }
+
+  async #fenceSilentBrokers(): Promise<void> {
+    const silent = [...this.#state.brokers.values()].filter(
+      ({ id, fenced }) => !fenced && id !== this.#raft.nodeId && !this.#sessions.isValid(id),
+    );
+    // Fence them one after another, so that no partition gets a leader that will be fenced as well.
+    const fencing = silent.map(({ id, epoch }) =>
+      this.write((state) => {
+        this.#options.logger.warn({ brokerId: id, brokerEpoch: epoch }, 'a broker is fenced: its session timed out');
+        return { records: fenceBroker(state, this.#options.config, id), answer: null, writing: APART };
+      }),
+    );
+    await Promise.all(fencing);
+    for (const { id, fenced } of this.#state.brokers.values()) if (!fenced) this.#checkProcess(id);
+  }
+
+  #checkProcess(brokerId: number): void {
+    this.#tasks.start('fencing a broker whose process has ended', () => this.#fenceIfEnded(brokerId));
+  }
+
+  /**
+   * Fences a broker without waiting for its session to expire, if it has no connection to this controller and its
+   * process has ended (ADR 0034).
+   */
+  async #fenceIfEnded(brokerId: number): Promise<void> {
+    const before = this.#state.brokers.get(brokerId);
+    if (!this.#isActive || before === undefined || this.#sessions.isConnected(brokerId)) return;
+    if (!(await this.#options.hasEnded(before.endpoints)) || !this.#isActive) return;
+    await this.write((state) => {
+      const broker = state.brokers.get(brokerId);
+      const isBack = broker?.incarnationId !== before.incarnationId || this.#sessions.isConnected(brokerId);
+      if (isBack) return { records: [], answer: null };
+      this.#sessions.end(brokerId);
+      if (broker.fenced) return { records: [], answer: null };
+      this.#options.logger.warn({ brokerId, brokerEpoch: broker.epoch }, 'a broker is fenced: its process has ended');
+      return { records: fenceBroker(state, this.#options.config, brokerId), answer: null, writing: APART };
+    });
+  }
+
+  /** Each round is a decision of its own, so that others are not held up. */
+  async #electInRounds(round: typeof electPreferredLeaders): Promise<void> {
+    while (await this.write((state, { config }) => round(state, config)));
+  }
+
+  async #expireTokens(): Promise<void> {
+    const nowMs = this.#options.clock.now();
+    if (expiredTokens(this.#state, nowMs).length === 0) return;
+    await this.write((state) => ({ records: expiredTokens(state, nowMs), answer: null, writing: WHOLE }));
+  }
+
+  async #writeNoOp(): Promise<void> {
+    const wasIdle = this.#isIdle;
+    this.#isIdle = true;
+    if (!wasIdle) return;
+    await this.write((state) => ({ records: [new RecordWriter(state).write('NoOpRecord', {})], answer: null }));
+    this.#isIdle = true;
+  }
+
+  async updateFeatures(updates: FeatureUpdates): Promise<null> {
+    const { minInsyncReplicas } = this.#options.config;
+    await this.write((state) => {
+      const { nodeId, kraftVersion, voters } = this.#raft;
+      const staticVoterIds = kraftVersion === 0 ? voters.map(({ voterId }) => voterId) : [];
+      const decision = updateFeatures(state, { nodeId, kraftVersion, staticVoterIds, minInsyncReplicas }, updates);
+      if (decision.answer.upgradesQuorum) this.#raft.upgradeVersion();
+      return decision;
+    });
+    if (this.#isActive) {
+      this.#register();
+      await this.#raft.committed();
+    }
+    return null;
+  }
+
+  unregisterBroker(brokerId: number): Promise<null> {
+    return this.write((state) => {
+      const decision = unregisterBroker(state, this.#options.config, brokerId);
+      this.#sessions.end(brokerId);
+      return decision;
+    });
+  }
+
+  registerBroker(request: BrokerRegistrationRequest): Promise<{ readonly brokerEpoch: number }> {
+    const { brokerId, incarnationId } = request;
+    const { config } = this.#options;
+    return this.write((state) => {
+      let { nextOffset } = this.#raft;
+      const existing = state.brokers.get(brokerId);
+      // A process locks its log dirs. If they have passed to another one, the previous process has ended.
+      const hasPassed = existing?.directories.some((id) => request.directories.includes(id)) === true;
+      const hasSession = this.#sessions.isValid(brokerId) && (this.#sessions.isConnected(brokerId) || !hasPassed);
+      const isNewLife = existing?.incarnationId !== incarnationId;
+      if (existing !== undefined && isNewLife && !existing.fenced) {
+        // Without a session the previous process has ended. Kafka waits for the session to expire, but a starting node
+        // knows it.
+        checkRegistration(state, request, hasSession);
+        this.#append(fenceBroker(state, config, brokerId), APART);
+        state = this.#state;
+        nextOffset = this.#raft.nextOffset;
+      }
+      const decision = registerBroker(state, config, request, { brokerEpoch: nextOffset, hasSession });
+      this.#sessions.registered(brokerId, nextOffset + decision.records.length - 1, isNewLife);
+      return decision;
+    });
+  }
+
+  brokerHeartbeat(request: BrokerHeartbeatRequest, connection?: BrokerConnection): Promise<BrokerHeartbeatReply> {
+    const { brokerId, brokerEpoch, currentMetadataOffset } = request;
+    return this.write((state) => {
+      const { nextOffset } = this.#raft;
+      const decision = brokerHeartbeat(state, this.#options.config, request, {
+        registrationOffset: this.#sessions.registrationOffset(brokerId) ?? brokerEpoch,
+        shutdownOffset: this.#sessions.shutdownOffset(brokerId),
+        lowestActiveOffset: this.#lowestActiveOffset(),
+      });
+      const { answer, records } = decision;
+      if (answer.shouldShutDown) {
+        this.#sessions.end(brokerId);
+      } else {
+        this.#sessions.heardOf(brokerId, currentMetadataOffset, answer, nextOffset + records.length - 1);
+        if (connection !== undefined) this.#sessions.connected(brokerId, connection);
+      }
+      return decision;
+    });
+  }
+
+  #lowestActiveOffset(): number {
+    const { nodeId } = this.#raft;
+    const active = [...this.#state.brokers.values()].filter(
+      ({ id, fenced }) => !fenced && this.#sessions.shutdownOffset(id) === undefined,
+    );
+    return Math.min(
+      ...active.map(({ id }) => (id === nodeId ? this.#loader.image.offset : this.#sessions.metadataOffset(id))),
+    );
+  }
+
+  /** Resets the state to the committed one, because the log failed or another node leads. */
+  revert(): void {
+    this.#isActive = false;
+    this.#tasks.stop();
+    this.#state = this.#loader.committedImage();
+  }
+
+  /** Uses the published image if it equals the state, so that there is only one copy in memory. */
+  published(image: MetadataImage): void {
+    if (this.#state.offset === image.offset) this.#state = image;
+  }
+
+  async write<T>(decide: (state: MetadataImage, ports: DecisionPorts) => Decision<T>): Promise<T> {
+    if (!this.#isActive || !this.#raft.isLeader)
+      throw new KafkaError('NOT_CONTROLLER', 'this node is not the active controller');
+    const { records, answer, writing = OF_A_USER } = decide(this.#state, this.#options);
+    if (records.length > writing.maxRecords) {
+      throw new KafkaError('POLICY_VIOLATION', 'Unable to perform excessively large batch operation.');
+    }
+    this.#append(records, writing);
+    // Wait even without records, since the answer may depend on uncommitted ones.
+    await this.#raft.committed();
+    return answer;
+  }
+
+  #append(decided: readonly MetadataRecord[], { isAtomic }: Writing = WHOLE): void {
+    if (decided.length === 0) return;
+    this.#isIdle = false;
+    const changed = this.#replay(this.#state, decided);
+    const following = followingChanges(changed.image, changed.delta, this.#options.config);
+    const { image } = following.length === 0 ? changed : this.#replay(changed.image, following);
+    let offset = this.#state.offset;
+    const records = [...decided, ...following];
+    this.#uncleanElections += records.filter(isUncleanElection).length;
+    for (const batch of inBatches(records, this.#state, isAtomic)) {
+      offset = this.#raft.append(batch.map(({ frame }) => frame)).lastOffset;
+    }
+    this.#state = { ...image, offset };
+  }
+
+  #replay(from: MetadataImage, records: readonly MetadataRecord[]): ReturnType<ImageBuilder['build']> {
+    const { epoch, nodeId } = this.#raft;
+    const builder = new ImageBuilder(from);
+    for (const record of records) builder.replay(record);
+    return builder.build({ offset: from.offset, epoch, controllerId: nodeId });
+  }
+
+  #bootstrap(features: readonly MetadataRecord[]): void {
+    const builder = new ImageBuilder(this.#state);
+    for (const feature of features) builder.replay(feature);
+    const { image } = builder.build(this.#state);
+    const writer = new RecordWriter(image);
+    const records: MetadataRecord[] = [...features];
+    if (isElrEnabled(image)) {
+      // With eligible leader replicas, the cluster's minimum must be in the metadata.
+      records.push(
+        writer.write('ConfigRecord', {
+          resourceType: ConfigResource.BROKER,
+          resourceName: '',
+          name: MIN_ISR,
+          value: String(this.#options.config.minInsyncReplicas),
+        }),
+      );
+    }
+    if (writer.metadataVersion >= MetadataVersion.TRANSACTIONS) {
+      records.unshift(writer.write('BeginTransactionRecord', { name: 'Bootstrap records' }));
+      records.push(writer.write('EndTransactionRecord', {}));
+    }
+    this.#append(records);
+  }
+}
+
+function isUncleanElection(record: MetadataRecord): boolean {
+  return record.type === 'PartitionChangeRecord' && record.value.leaderRecoveryState === RECOVERING;
+}

@@ -1,0 +1,153 @@
+import { KafkaError } from '../../../protocol/errors.ts';
+import type { Logger } from '../../common/platform/logging/logger.ts';
+import type { KRaftNode } from '../raft/kraft-node.ts';
+import type { LoggedBatch } from '../raft/logged-batch.ts';
+import type { OffsetAndEpoch } from '../raft/messages.ts';
+import type { RaftListener } from '../raft/raft-listener.ts';
+import { METADATA_VERSION } from './features.ts';
+import type { MetadataImage } from './image/image.ts';
+import { ImageAt } from './image/image-at.ts';
+import { MetadataLoader } from './metadata-loader.ts';
+import type { QuorumController } from './quorum-controller.ts';
+import type { SnapshotGenerator } from './snapshot-generator.ts';
+
+export interface QuorumListenerOptions {
+  readonly clusterId: string;
+  readonly logger: Logger;
+  /** The metadata offset that the logs of this node had followed before it started; −1 if unknown. */
+  readonly followedOffset: number;
+  /** The first records of a new cluster. */
+  readonly bootstrap: () => readonly Buffer[];
+  /** Called once if the metadata log can no longer be written or replayed after it was loaded. */
+  readonly onFatal: (failure: Error) => void;
+}
+
+export interface QuorumParts {
+  readonly raft: Pick<KRaftNode, 'leaderId'>;
+  readonly controller: QuorumController;
+  readonly generator: SnapshotGenerator;
+}
+
+/**
+ * Passes what the quorum commits to the loader, and this node's leadership to its controller. While it loads, records
+ * are only replayed. As soon as the first image is complete, images are published.
+ */
+export class QuorumListener implements RaftListener {
+  readonly loader: MetadataLoader;
+  /** Resolves when this node has an image of everything that was committed before it started. */
+  readonly loaded: Promise<void>;
+  readonly #options: QuorumListenerOptions;
+  readonly #followed: ImageAt;
+  readonly #leaderCallbacks: (() => void)[] = [];
+  #parts!: QuorumParts;
+  #state: 'loading' | 'publishing' | 'loaded' | 'failed' = 'loading';
+  #resolveLoaded!: () => void;
+  #rejectLoaded!: (failure: Error) => void;
+
+  constructor(options: QuorumListenerOptions) {
+    this.#options = options;
+    const { clusterId, logger, followedOffset } = options;
+    this.loader = new MetadataLoader({ clusterId, logger, onFailure: (failure) => this.fail(failure) });
+    this.#followed = new ImageAt(followedOffset);
+    this.loaded = new Promise((resolve, reject) => {
+      this.#resolveLoaded = resolve;
+      this.#rejectLoaded = reject;
+    });
+    this.loaded.catch(() => {});
+  }
+
+  /** To be called before the quorum delivers anything. */
+  connect(parts: QuorumParts): void {
+    this.#parts = parts;
+  }
+
+  /** See `MetadataNode.takeFollowedImage`. */
+  takeFollowedImage(): MetadataImage | undefined {
+    return this.#followed.take();
+  }
+
+  onControllerChange(callback: () => void): void {
+    this.#leaderCallbacks.push(callback);
+  }
+
+  onCommitted(batch: LoggedBatch): void {
+    this.#parts.generator.replayed(batch);
+    this.#passFollowed(batch.lastOffset);
+    if (this.#state === 'loading') this.loader.replay(batch);
+    else this.loader.commit(batch, this.#parts.raft.leaderId);
+  }
+
+  onSnapshot(content: readonly LoggedBatch[], id: OffsetAndEpoch): void {
+    this.#passFollowed(id.endOffset - 1);
+    this.loader.loadSnapshot(content, id);
+    if (this.#state !== 'loading') this.loader.publish();
+  }
+
+  onCaughtUp(): void {
+    // In a new cluster, the metadata is complete only after the first controller has written metadata.version.
+    if (this.#state === 'loaded' || this.#isNewCluster()) return;
+    this.#beginPublishing();
+    this.#finishLoading();
+  }
+
+  onLeader(): void {
+    this.#beginPublishing();
+    const bootstrap = this.#isNewCluster() ? this.#options.bootstrap() : [];
+    this.#parts.controller.activate(bootstrap).then(
+      () => this.#finishLoading(),
+      (failure: Error) => {
+        // Another node has become the leader, or this one again.
+        if (failure instanceof KafkaError && failure.error === 'NOT_CONTROLLER') return;
+        this.#rejectLoaded(failure);
+        this.#options.logger.error({ err: failure }, 'activating this controller failed');
+      },
+    );
+  }
+
+  onLeaderLost(): void {
+    this.#parts.controller.revert();
+  }
+
+  onLeaderChange(): void {
+    for (const callback of this.#leaderCallbacks) callback();
+  }
+
+  /** The log or the loader has failed. */
+  fail(failure: Error): void {
+    this.#parts.controller.revert();
+    this.#rejectLoaded(failure);
+    if (this.#state === 'loaded') this.#options.onFatal(failure);
+    this.#state = 'failed';
+  }
+
+  /** Rejects `loaded` if it is still pending. */
+  close(): void {
+    this.#rejectLoaded(new Error('the node was closed before its metadata was loaded'));
+  }
+
+  #isNewCluster(): boolean {
+    return !this.loader.committedImage().features.has(METADATA_VERSION);
+  }
+
+  #passFollowed(lastOffset: number): void {
+    this.#followed.pass(lastOffset, () => this.loader.committedImage());
+  }
+
+  #beginPublishing(): void {
+    if (this.#state !== 'loading') return;
+    this.#state = 'publishing';
+    this.#passFollowed(Number.POSITIVE_INFINITY);
+    const { raft, generator, controller } = this.#parts;
+    this.loader.publishLoaded(raft.leaderId);
+    void this.loader.addListener((image) => {
+      generator.published(image);
+      controller.published(image);
+    });
+  }
+
+  #finishLoading(): void {
+    if (this.#state !== 'publishing') return;
+    this.#state = 'loaded';
+    this.#resolveLoaded();
+  }
+}

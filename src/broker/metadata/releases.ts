@@ -1,0 +1,80 @@
+/** Kafka's releases and the initial feature levels of their clusters (`MetadataVersion`, `Feature`, 4.4.0). */
+import { KafkaError } from '../../../protocol/errors.ts';
+import { KRAFT_VERSION, METADATA_VERSION, supportedFeatures } from './features.ts';
+
+/** Names of metadata.version. The first one is level 7. */
+const VERSIONS = [
+  ...['3.3-IV3', '3.4-IV0', '3.5-IV0', '3.5-IV1', '3.5-IV2', '3.6-IV0', '3.6-IV1', '3.6-IV2'],
+  ...['3.7-IV0', '3.7-IV1', '3.7-IV2', '3.7-IV3', '3.7-IV4', '3.8-IV0', '3.9-IV0'],
+  ...['4.0-IV0', '4.0-IV1', '4.0-IV2', '4.0-IV3', '4.1-IV0', '4.1-IV1', '4.2-IV0', '4.2-IV1', '4.3-IV0'],
+  ...['4.4-IV0', '4.4-IV1', '4.4-IV2'],
+];
+const FIRST_LEVEL = 7;
+
+/** The metadata.version of a new cluster. Nodes of older releases can only join if it was formatted for theirs. */
+export const NEW_CLUSTER_VERSION = FIRST_LEVEL + VERSIONS.length - 1;
+
+/** The metadata.version from which a feature has a level by default. */
+const DEFAULTS: readonly (readonly [name: string, level: number, from: number])[] = [
+  ['eligible.leader.replicas.version', 1, 26],
+  ['group.version', 1, 22],
+  [KRAFT_VERSION, 1, 21],
+  ['share.version', 1, 28],
+  ['share.version', 2, 31],
+  ['streams.version', 1, 29],
+  ['transaction.version', 2, 24],
+];
+
+export function metadataVersionName(level: number): string {
+  return VERSIONS[level - FIRST_LEVEL] ?? String(level);
+}
+
+/** The level of "4.0-IV3", or the latest one of "4.0"; undefined for an unknown release. */
+export function metadataVersionLevel(release: string): number | undefined {
+  const exact = VERSIONS.indexOf(release);
+  const index = exact >= 0 ? exact : VERSIONS.findLastIndex((name) => name.startsWith(`${release}-`));
+  return index < 0 ? undefined : index + FIRST_LEVEL;
+}
+
+export const supportedReleases = `${VERSIONS[0]} to ${VERSIONS.at(-1)}`;
+
+/** An invalid feature level. The message is for the user. */
+export class FeatureLevelError extends Error {
+  override readonly name = 'FeatureLevelError';
+  readonly code = 'INVALID_FEATURE_LEVEL';
+}
+
+/**
+ * The feature levels of a new cluster, including kraft.version, with metadata.version first. Throws `FeatureLevelError`
+ * for an unsupported feature or level.
+ */
+export function newClusterFeatures(
+  metadataVersion = NEW_CLUSTER_VERSION,
+  wished: ReadonlyMap<string, number> = new Map(),
+): Map<string, number> {
+  const from = wished.get(METADATA_VERSION) ?? metadataVersion;
+  const levels = new Map([[METADATA_VERSION, from]]);
+  for (const [name, level, since] of DEFAULTS) levels.set(name, from >= since ? level : (levels.get(name) ?? 0));
+  for (const [name, level] of wished) {
+    const supported = supportedFeatures.find((feature) => feature.name === name);
+    if (supported === undefined) {
+      const names = supportedFeatures.map((feature) => feature.name).join(', ');
+      throw new FeatureLevelError(`Unsupported feature: ${name}. Supported features are: ${names}`);
+    }
+    const { minSupportedVersion, maxSupportedVersion } = supported;
+    if (level < minSupportedVersion || level > maxSupportedVersion) {
+      throw new FeatureLevelError(
+        `No feature:${name} with feature level ${level}: supported are ${minSupportedVersion} to ${maxSupportedVersion}`,
+      );
+    }
+    levels.set(name, level);
+  }
+  return levels;
+}
+
+/** The levels that `kafka-features --release-version` means by "4.4" or "4.4.0". Throws INVALID_UPDATE_VERSION for an unknown release. */
+export function levelsOfRelease(release: string): Map<string, number> {
+  const level = metadataVersionLevel(release.replace(/^(\d+\.\d+)\.\d+$/, '$1'));
+  if (level !== undefined) return newClusterFeatures(level);
+  throw new KafkaError('INVALID_UPDATE_VERSION', `Unknown release ${release}. Known are ${supportedReleases}`);
+}

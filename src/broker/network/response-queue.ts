@@ -1,0 +1,159 @@
+import { SIZE_BYTES } from '../../../protocol/wire/frame-splitter.ts';
+import { writeInt32 } from '../../../protocol/wire/integers.ts';
+import type { MessagePart } from '../../../protocol/wire/message-part.ts';
+import { Ring } from '../../common/collections/ring.ts';
+import type { FrameAnswer } from '../../common/net/connection.ts';
+import type { InFlightRequest } from './in-flight-request.ts';
+
+/** Smaller buffers are copied together, which is cheaper than more entries in the vectored write. */
+const COPY_BELOW_BYTES = 4096;
+const LARGEST_ANSWER_BYTES = 2 ** 31 - 1;
+
+/** Keeps a connection's answers in the order of its requests, and prepares them for the socket. */
+export class AnswerQueue {
+  /** Not a linked list: in V8, a finished request in the old generation would keep all later ones alive. */
+  readonly #requests = new Ring<InFlightRequest>();
+  /** Answers whose turn has come. */
+  #ready: (readonly MessagePart[])[] = [];
+  /** Requests among them with a callback for the sending. */
+  #watched: InFlightRequest[] = [];
+  #readyBytes = 0;
+  #waitingBytes = 0;
+  /** Whether any request has failed. */
+  #hasFailed = false;
+  #error: { readonly error: unknown } | null = null;
+
+  /** The size of answers that `takeReady` has not returned yet. */
+  get bytes(): number {
+    return this.#readyBytes + this.#waitingBytes;
+  }
+  get hasReady(): boolean {
+    return this.#ready.length > 0;
+  }
+  /** Whether all requests were answered. */
+  get isEmpty(): boolean {
+    return this.#requests.length === 0;
+  }
+  /** The first request without an answer. */
+  get next(): InFlightRequest | undefined {
+    return this.#requests.at(0);
+  }
+  /** Whether no further request may start: one has failed, or the last one must be answered first. */
+  get isHeld(): boolean {
+    const last = this.#requests.at(this.#requests.length - 1);
+    return this.#hasFailed || (last?.holdsNext === true && last.outcome === null);
+  }
+  /** The failure of the first request, after all earlier ones were answered. */
+  get failure(): { readonly error: unknown } | null {
+    return this.#error;
+  }
+
+  /** Adds the next request. Call `settle` or `fail` later. */
+  add(request: InFlightRequest): void {
+    this.#requests.push(request);
+  }
+
+  settle(request: InFlightRequest, answer: FrameAnswer): void {
+    const bytes = sizeOf(answer);
+    request.outcome = { answer, bytes, failure: null };
+    this.#waitingBytes += bytes;
+    if (request === this.next) this.#advance();
+  }
+
+  fail(request: InFlightRequest, error: unknown): void {
+    this.#hasFailed = true;
+    request.outcome = { answer: null, bytes: 0, failure: { error } };
+    if (request === this.next) this.#advance();
+  }
+
+  #advance(): void {
+    for (let request = this.next; request?.outcome && this.#error === null; request = this.next) {
+      this.#requests.shift();
+      const { answer, bytes, failure } = request.outcome;
+      if (failure !== null) {
+        this.#error = failure;
+        request.gone();
+      } else {
+        this.#waitingBytes -= bytes;
+        this.#makeReady(answer, bytes, request);
+      }
+    }
+  }
+
+  #makeReady(answer: FrameAnswer, bytes: number, request: InFlightRequest): void {
+    if (answer === null || this.#error !== null) {
+      request.gone();
+      return;
+    }
+    if (bytes > LARGEST_ANSWER_BYTES) {
+      this.#error = {
+        error: new RangeError(`the response has ${bytes} bytes, which exceeds the limit of ${LARGEST_ANSWER_BYTES}`),
+      };
+      request.gone();
+      return;
+    }
+    this.#ready.push(answer);
+    this.#readyBytes += bytes;
+    if (request.isWatched) this.#watched.push(request);
+  }
+
+  /** Returns all answers whose turn has come, with their sizes, in few parts. */
+  takeReady(): MessagePart[] {
+    let smallBytes = 0;
+    for (const answer of this.#ready) {
+      smallBytes += SIZE_BYTES;
+      for (const part of answer) if (isSmall(part)) smallBytes += part.length;
+    }
+    const small = Buffer.allocUnsafe(smallBytes);
+    const parts: MessagePart[] = [];
+    let start = 0;
+    let at = 0;
+    for (const answer of this.#ready) {
+      writeInt32(small, lengthOf(answer), at);
+      at += SIZE_BYTES;
+      for (const part of answer) {
+        if (isSmall(part)) {
+          small.set(part, at);
+          at += part.length;
+        } else {
+          if (at > start) parts.push(small.subarray(start, at));
+          start = at;
+          parts.push(part);
+        }
+      }
+    }
+    if (at > start) parts.push(small.subarray(start, at));
+    this.#ready = [];
+    this.#readyBytes = 0;
+    return parts;
+  }
+
+  /** The requests to notify when the parts from `takeReady` were sent; null if there are none. */
+  takeWatched(): readonly InFlightRequest[] | null {
+    if (this.#watched.length === 0) return null;
+    const watched = this.#watched;
+    this.#watched = [];
+    return watched;
+  }
+
+  /** Nothing more will be sent. Notifies all listeners. */
+  abandon(): void {
+    for (const request of this.#watched) request.gone();
+    this.#watched = [];
+    for (let index = 0; index < this.#requests.length; index++) this.#requests.at(index)?.gone();
+  }
+}
+
+function isSmall(part: MessagePart): part is Buffer {
+  return part.length < COPY_BELOW_BYTES && Buffer.isBuffer(part);
+}
+
+function sizeOf(answer: FrameAnswer): number {
+  return answer === null ? 0 : lengthOf(answer);
+}
+
+function lengthOf(answer: readonly MessagePart[]): number {
+  let bytes = 0;
+  for (const part of answer) bytes += part.length;
+  return bytes;
+}

@@ -1,0 +1,410 @@
+import { Scheduler } from '../../common/async/scheduler.ts';
+import { BufferPool } from '../../common/collections/buffer-pool.ts';
+import type { BoundListener, FrameHandler, ListenerConfig } from '../../common/net/connection.ts';
+import type { Clock, Timer } from '../../common/platform/clock.ts';
+import { codeOf } from '../../common/platform/failure.ts';
+import type { Logger } from '../../common/platform/logging/logger.ts';
+import { RepeatedWarnings } from '../../common/platform/logging/repeated-warnings.ts';
+import { javaAddress } from '../../common/platform/network/ip-address.ts';
+import type { ListeningPort, Network, Receiver, Socket } from '../../common/platform/network/network.ts';
+import { readInto } from '../../common/platform/network/onread.ts';
+import type { ListenerTls, TlsFront } from '../../common/platform/network/tls-front.ts';
+import type { ConnectionPorts } from './connection-ports.ts';
+import { ConnectionQuotas, type ConnectionQuotasOptions } from './connection-quotas.ts';
+import {
+  type ConnectionLimits,
+  DEFAULT_QUEUED_REQUEST_BYTES,
+  type NetLimits,
+  UNAUTHENTICATED_REQUEST_BYTES,
+} from './limits.ts';
+import { RequestMemory } from './request-memory.ts';
+import { SocketConnection } from './socket-connection.ts';
+
+export interface SocketServerOptions {
+  readonly listeners: readonly ListenerConfig[];
+  readonly handler: FrameHandler;
+  readonly limits: NetLimits;
+  /** Default: addresses have no rate. */
+  readonly addressThrottleMs?: ConnectionQuotasOptions['addressThrottleMs'];
+  /** `ulimit -n`. Default: no limit. */
+  readonly maxDescriptors?: number;
+  /** Memory for large frames. Their handlers may release it. */
+  readonly buffers?: BufferPool;
+  /** Default: the connections have their own. */
+  readonly scheduler?: Scheduler;
+  readonly clock: Clock;
+  readonly network: Network;
+  readonly logger: Logger;
+  /** A sentence for HTTP clients that connect to a Kafka listener. */
+  readonly whereHttpIs?: string;
+}
+
+/** A listener's address cannot be bound. */
+export class ListenError extends Error {
+  override readonly name = 'ListenError';
+  readonly code = 'LISTEN_FAILED';
+}
+
+/**
+ * The maximum size of a read, except for the rest of a large frame. Several batches of 64 KB fit in, and cost a single
+ * system call.
+ */
+const READ_BUFFER_BYTES = 512 * 1024;
+/** The minimum interval between checks for idle connections. */
+const SHORTEST_IDLE_CHECK_MS = 10;
+/** A free port of `localhost`'s first address may be in use on its second one. Then another port is tried. */
+const PORT_ATTEMPTS = 10;
+/** Errors for addresses that a name resolves to but no interface has, such as `::1` in a container without IPv6. */
+const ABSENT_ADDRESS: ReadonlySet<string | undefined> = new Set(['EADDRNOTAVAIL', 'EAFNOSUPPORT']);
+
+/** Counters of a listener's connections. */
+export interface ListenerConnections {
+  readonly listener: string;
+  open: number;
+  /** Since the start, without refused ones. */
+  accepted: number;
+  refused: number;
+  /** Failed TLS handshakes. Their connections count as accepted. */
+  failedHandshakes: number;
+}
+
+/** Listens, accepts connections within the limits, closes idle ones, and stops. */
+export class SocketServer {
+  readonly #options: SocketServerOptions;
+  readonly #ports: ConnectionPorts;
+  /** Open ports by listener. */
+  readonly #listening = new Map<string, readonly ListeningPort[]>();
+  /** For TLS listeners. */
+  readonly #fronts = new Map<string, TlsFront>();
+  readonly #connections = new Set<SocketConnection>();
+  /** Counted connections whose TLS handshake has not finished. */
+  #handshakes = 0;
+  readonly #quotas: ConnectionQuotas;
+  readonly #byListener: ReadonlyMap<string, ListenerConnections>;
+  #accepted = 0;
+  #idleTimer: Timer | null = null;
+  /** Listeners that are stopping or have stopped. */
+  readonly #stopped = new Map<string, Promise<void>>();
+  /** Listeners that wait for the last answers of their connections. */
+  readonly #onLastClosed = new Map<string, () => void>();
+
+  constructor(options: SocketServerOptions) {
+    this.#options = options;
+    this.#byListener = new Map(
+      options.listeners.map(({ name }) => [
+        name,
+        { listener: name, open: 0, accepted: 0, refused: 0, failedHandshakes: 0 },
+      ]),
+    );
+    const { handler, limits, clock, logger, whereHttpIs = '', addressThrottleMs = () => 0, maxDescriptors } = options;
+    this.#quotas = new ConnectionQuotas({
+      limits,
+      windows: limits.rateWindows,
+      clock,
+      addressThrottleMs,
+      maxDescriptors,
+    });
+    const { buffers = new BufferPool(), scheduler = new Scheduler(clock) } = options;
+    const { queuedMaxRequestBytes, socketRequestMaxBytes } = limits;
+    const readBuffer = Buffer.allocUnsafeSlow(READ_BUFFER_BYTES);
+    const memoryOptions = {
+      limitBytes: queuedMaxRequestBytes < 0 ? DEFAULT_QUEUED_REQUEST_BYTES : queuedMaxRequestBytes,
+      overdraftLimitBytes: socketRequestMaxBytes,
+      clock,
+    };
+    this.#ports = {
+      handler,
+      limits,
+      buffers,
+      scheduler,
+      clock,
+      logger,
+      warnings: new RepeatedWarnings(clock),
+      whereHttpIs,
+      memory: new RequestMemory(memoryOptions),
+      nodeMemory: new RequestMemory(memoryOptions),
+      unauthenticatedMemory: new RequestMemory({
+        limitBytes: UNAUTHENTICATED_REQUEST_BYTES,
+        overdraftLimitBytes: 0,
+        clock,
+      }),
+      readBuffer,
+    };
+  }
+
+  get connectionCount(): number {
+    return this.#connections.size + this.#handshakes;
+  }
+  /** The counters of each listener. */
+  get connections(): Readonly<ListenerConnections>[] {
+    return [...this.#byListener.values()];
+  }
+  /** Bytes of requests that were received and not answered. */
+  get queuedRequestBytes(): number {
+    const { memory, nodeMemory, unauthenticatedMemory } = this.#ports;
+    return memory.heldBytes + nodeMemory.heldBytes + unauthenticatedMemory.heldBytes;
+  }
+
+  /** Listens on all listeners. If one fails, closes the others and rejects with `ListenError`. */
+  async start(): Promise<BoundListener[]> {
+    const bound: BoundListener[] = [];
+    try {
+      await this.#prepareTls();
+      for (const listener of this.#options.listeners) bound.push(await this.#listen(listener));
+    } catch (error) {
+      await this.stop(0);
+      throw error;
+    }
+    return bound;
+  }
+
+  /** Applies to new connections. Open ones stay. */
+  updateLimits(limits: ConnectionLimits): void {
+    this.#quotas.limits = limits;
+  }
+
+  /** Changes the TLS configuration of a listener for new connections. Open ones stay. */
+  updateTls(listener: string, tls: ListenerTls): void {
+    this.#fronts.get(listener)?.update(tls);
+  }
+
+  /**
+   * Stops accepting and reading, waits up to `graceMs` for complete requests to be answered, then closes everything.
+   * Applies to all listeners or to the given ones.
+   */
+  async stop(graceMs: number, listeners: Iterable<string> = this.#byListener.keys()): Promise<void> {
+    const stopping = Array.from(listeners, (listener) => {
+      const stopped = this.#stopped.get(listener) ?? this.#stop(listener, graceMs);
+      this.#stopped.set(listener, stopped);
+      return stopped;
+    });
+    await Promise.all(stopping);
+  }
+
+  async #stop(listener: string, graceMs: number): Promise<void> {
+    const closed = (this.#listening.get(listener) ?? []).map((port) => port.close());
+    this.#quotas.stop(listener);
+    this.#fronts.get(listener)?.stop();
+    const connections = this.#connectionsOf(listener);
+    for (const connection of connections) connection.finish();
+    if (connections.length > 0 && graceMs > 0) {
+      await new Promise<void>((resolve) => {
+        const deadline = this.#options.clock.after(graceMs, resolve);
+        this.#onLastClosed.set(listener, () => {
+          deadline.cancel();
+          resolve();
+        });
+      });
+    }
+    const late = this.#connectionsOf(listener);
+    if (late.length > 0) {
+      // Other nodes always wait for news here.
+      const level = late.every(({ isPrivileged }) => isPrivileged) ? 'debug' : 'warn';
+      this.#options.logger[level](
+        { listener, connections: late.length },
+        'closed connections whose requests had not ended before the stop',
+      );
+    }
+    for (const connection of late) connection.destroy();
+    await Promise.all(closed);
+  }
+
+  #hasConnections(listener: string): boolean {
+    for (const { listenerName } of this.#connections) if (listenerName === listener) return true;
+    return false;
+  }
+
+  #connectionsOf(listener: string): SocketConnection[] {
+    return [...this.#connections].filter(({ listenerName }) => listenerName === listener);
+  }
+
+  // Listening
+
+  async #prepareTls(): Promise<void> {
+    const { listeners, clock } = this.#options;
+    if (!listeners.some(({ tls }) => tls !== undefined)) return;
+    const { TlsFront } = await import('../../common/platform/network/tls-front.ts');
+    for (const { name, tls } of listeners) if (tls !== undefined) this.#fronts.set(name, new TlsFront(tls, clock));
+  }
+
+  async #listen(listener: ListenerConfig): Promise<BoundListener> {
+    for (let attempt = 1; ; attempt++) {
+      const bound: ListeningPort[] = [];
+      try {
+        const port = await this.#bindAll(listener, bound);
+        this.#listening.set(listener.name, bound);
+        this.#options.logger.info({ listener: listener.name, host: listener.host, port }, 'listening');
+        return { ...listener, port };
+      } catch (error) {
+        for (const port of bound) void port.close();
+        const retry = listener.port === 0 && bound.length > 0 && attempt < PORT_ATTEMPTS;
+        if (!retry) throw listenError(listener, error);
+      }
+    }
+  }
+
+  /** Binds all addresses of the listener's host to the same port, and adds them to `bound`. */
+  async #bindAll(listener: ListenerConfig, bound: ListeningPort[]): Promise<number> {
+    const hosts = await this.#addressesOf(listener.host);
+    let { port } = listener;
+    for (const [index, host] of hosts.entries()) {
+      try {
+        const listening = await this.#bind(listener, host, port);
+        bound.push(listening);
+        port = listening.port;
+      } catch (error) {
+        const isLastChance = index === hosts.length - 1 && bound.length === 0;
+        if (!ABSENT_ADDRESS.has(codeOf(error)) || isLastChance) throw error;
+      }
+    }
+    return port;
+  }
+
+  #bind(listener: ListenerConfig, host: string | undefined, port: number): Promise<ListeningPort> {
+    return this.#options.network.listen({
+      host,
+      port,
+      pauseOnConnect: listener.tls === undefined,
+      onConnection: (socket) => this.#accept(socket, listener),
+      onError: (err) => {
+        this.#byListener.get(listener.name)!.refused++;
+        this.#ports.warnings.warn(`${listener.name} ${err.message}`, (leftOut) => {
+          const fields = { listener: listener.name, err, leftOut };
+          this.#options.logger.warn(fields, `connection is refused: ${err.message}`);
+        });
+      },
+    });
+  }
+
+  /** The addresses to bind for a host. For `localhost` all of them, because some clients try only one. */
+  async #addressesOf(host: string | null): Promise<(string | undefined)[]> {
+    if (host === null || host === '') return [undefined];
+    return host === 'localhost' ? this.#options.network.lookup(host) : [host];
+  }
+
+  // Connections
+
+  #accept(socket: Socket, listener: ListenerConfig): void {
+    const onError = (err: Error): void =>
+      this.#options.logger.debug({ listener: listener.name, err }, 'a connection broke');
+    socket.on('error', onError);
+    if (socket.remoteAddress === undefined) {
+      socket.destroy();
+      return;
+    }
+    const ip = javaAddress(socket.remoteAddress);
+    const counts = this.#byListener.get(listener.name)!;
+    const refuse = (reason: string): void => {
+      counts.refused++;
+      this.#ports.warnings.warn(`${listener.name} ${ip} ${reason}`, (leftOut) => {
+        const fields = { listener: listener.name, clientHost: ip, leftOut };
+        this.#options.logger.warn(fields, `connection is refused: ${reason}`);
+      });
+      socket.destroy();
+    };
+    const admit = (release: () => void): void => {
+      // The client may have given up while it waited.
+      if (socket.destroyed) {
+        release();
+        return;
+      }
+      counts.open++;
+      counts.accepted++;
+      socket.once('close', () => {
+        counts.open--;
+        release();
+      });
+      this.#open(socket, listener, ip, onError);
+    };
+    this.#quotas.arrive({ ip, admit, refuse }, listener);
+  }
+
+  #open(socket: Socket, listener: ListenerConfig, ip: string, onError: (err: Error) => void): void {
+    const front = this.#fronts.get(listener.name);
+    if (front === undefined) {
+      const open = (receiver: Receiver): Socket => {
+        const read = readInto(socket, receiver);
+        read.on('error', onError);
+        return read;
+      };
+      this.#serve(socket, new SocketConnection(open, listener, this.#accepted++, this.#ports));
+      return;
+    }
+    this.#handshakes++;
+    front.begin(socket, {
+      done: (secured, certificate) => {
+        this.#handshakes--;
+        secured.on('error', onError);
+        const open = (receiver: Receiver): Socket => {
+          secured.on('data', (bytes: Buffer) => receiver.received(bytes.length, bytes));
+          return secured;
+        };
+        this.#serve(secured, new SocketConnection(open, listener, this.#accepted++, this.#ports, certificate));
+      },
+      failed: (reason) => {
+        this.#handshakes--;
+        this.#byListener.get(listener.name)!.failedHandshakes++;
+        this.#ports.warnings.warn(`${listener.name} ${ip} ${reason}`, (leftOut) => {
+          const fields = { listener: listener.name, clientHost: ip, leftOut };
+          this.#options.logger.warn(fields, `TLS handshake failed: ${reason}`);
+        });
+      },
+    });
+  }
+
+  #serve(socket: Socket, connection: SocketConnection): void {
+    this.#connections.add(connection);
+    socket.once('close', () => this.#closed(connection));
+    if (this.#stopped.has(connection.listenerName)) connection.finish();
+    else if (this.#connections.size === 1) this.#scheduleIdleCheck();
+  }
+
+  #closed(connection: SocketConnection): void {
+    this.#connections.delete(connection);
+    const { listenerName } = connection;
+    if (this.#connections.size === 0) this.#idleTimer?.cancel();
+    const onLastClosed = this.#onLastClosed.get(listenerName);
+    if (onLastClosed !== undefined && !this.#hasConnections(listenerName)) onLastClosed();
+  }
+
+  /** A single timer, set for the connection that can become idle first. */
+  #scheduleIdleCheck(): void {
+    const maxIdleMs = this.#options.limits.connectionsMaxIdleMs;
+    if (maxIdleMs < 0) return;
+    const { clock } = this.#options;
+    const now = clock.monotonic();
+    let oldest = now;
+    for (const { idleSinceMs } of this.#connections) {
+      if (idleSinceMs !== undefined && idleSinceMs < oldest) oldest = idleSinceMs;
+    }
+    const delayMs = Math.max(oldest + maxIdleMs - now, SHORTEST_IDLE_CHECK_MS);
+    this.#idleTimer?.cancel();
+    this.#idleTimer = clock.after(delayMs, () => {
+      this.#closeIdle(maxIdleMs);
+      if (this.#connections.size > 0) this.#scheduleIdleCheck();
+    });
+  }
+
+  #closeIdle(maxIdleMs: number): void {
+    const now = this.#options.clock.monotonic();
+    for (const connection of this.#connections) {
+      const { idleSinceMs } = connection;
+      if (idleSinceMs !== undefined && now - idleSinceMs >= maxIdleMs) connection.close('connections.max.idle.ms');
+    }
+  }
+}
+
+const LISTEN_ADVICE: Readonly<Record<string, string>> = {
+  EADDRINUSE: 'the port is in use; stop what uses it, or choose another in `listeners`',
+  EADDRNOTAVAIL: "the host is not one of this machine's; correct it in `listeners`",
+  ENOTFOUND: 'the host is not known; correct it in `listeners`',
+  // What containers without a name server report.
+  EAI_AGAIN: 'the host is not known, or no name server answers; correct it in `listeners`',
+  EACCES: 'the port needs privileges; choose one above 1023 in `listeners`',
+};
+
+function listenError(listener: ListenerConfig, cause: unknown): ListenError {
+  const advice = LISTEN_ADVICE[codeOf(cause) ?? ''];
+  const reason = advice ?? `cannot listen: ${cause instanceof Error ? cause.message : String(cause)}`;
+  return new ListenError(`listener ${listener.name}://${listener.host ?? ''}:${listener.port}: ${reason}`, { cause });
+}

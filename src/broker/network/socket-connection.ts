@@ -1,0 +1,334 @@
+import { DecodeError } from '../../../protocol/wire/decode-error.ts';
+import { SIZE_BYTES } from '../../../protocol/wire/frame-splitter.ts';
+import type { MessagePart } from '../../../protocol/wire/message-part.ts';
+import { TURN_MS } from '../../common/async/scheduler.ts';
+import { isPromise } from '../../common/async/sync-promise.ts';
+import type { Connection, FrameHandler, ListenerConfig, SecurityProtocol } from '../../common/net/connection.ts';
+import { mismatch, type OtherProtocol, refusalFor } from '../../common/net/other-protocols.ts';
+import type { Timer } from '../../common/platform/clock.ts';
+import { queueMicrotask } from '../../common/platform/microtasks.ts';
+import { javaAddress } from '../../common/platform/network/ip-address.ts';
+import type { Receiver, Socket } from '../../common/platform/network/network.ts';
+import type { ConnectionPorts } from './connection-ports.ts';
+import { assertConnectionTransition, type ConnectionState } from './connection-states.ts';
+import type { InFlightRequest } from './in-flight-request.ts';
+import { RequestReader, type RequestReaderListener } from './request-reader.ts';
+import { AnswerSender, type AnswerSenderListener } from './response-sender.ts';
+
+/** How long a closing connection may take to send its last answers. */
+const CLOSE_MS = 5_000;
+/** How long a client may take to close its side after everything was sent. Data that arrives meanwhile is discarded. */
+const LINGER_MS = 1_000;
+
+/** The connection of a client: passes its requests from `RequestReader` to the handler, and closes. */
+export class SocketConnection implements Connection, RequestReaderListener, AnswerSenderListener {
+  readonly id: string;
+  readonly listenerName: string;
+  readonly securityProtocol: SecurityProtocol;
+  readonly isPrivileged: boolean;
+  readonly clientHost: string;
+  readonly clientPort: number;
+  readonly localHost: string;
+  readonly localPort: number;
+  readonly peerCertificate: Buffer | undefined;
+
+  readonly #ports: ConnectionPorts;
+  readonly #reader: RequestReader;
+  readonly #socket: Socket;
+  readonly #sender: AnswerSender;
+  readonly #closeCallbacks = new Set<() => void>();
+  #state: ConnectionState = 'open';
+  #lastActiveMs: number;
+  #isTurnScheduled = false;
+  #closeTimer: Timer | null = null;
+
+  /** @param open starts reading into this connection and returns the socket */
+  constructor(
+    open: (receiver: Receiver) => Socket,
+    listener: ListenerConfig,
+    index: number,
+    ports: ConnectionPorts,
+    peerCertificate?: Buffer,
+  ) {
+    this.#ports = ports;
+    this.peerCertificate = peerCertificate;
+    this.#lastActiveMs = ports.clock.monotonic();
+    this.#reader = new RequestReader(open, listener, ports, this);
+    const { socket } = this.#reader;
+    this.#socket = socket;
+    this.#sender = new AnswerSender(socket, ports, this);
+    this.listenerName = listener.name;
+    this.securityProtocol = listener.securityProtocol;
+    this.isPrivileged = listener.isPrivileged === true;
+    this.clientHost = javaAddress(socket.remoteAddress ?? '');
+    this.clientPort = socket.remotePort ?? 0;
+    this.localHost = javaAddress(socket.localAddress ?? '');
+    this.localPort = socket.localPort ?? 0;
+    this.id = `${this.localHost}:${this.localPort}-${this.clientHost}:${this.clientPort}-0-${index}`;
+    socket.on('drain', () => this.drained());
+    socket.on('end', () => this.#ended());
+    socket.on('close', () => {
+      this.#sender.socketClosed();
+      this.#closed();
+    });
+  }
+
+  get isClosed(): boolean {
+    return this.#state !== 'open' && this.#state !== 'draining';
+  }
+  get lastActiveMs(): number {
+    return this.#lastActiveMs;
+  }
+  /** When the connection became idle, in monotonic time; undefined during a request and after the close. */
+  get idleSinceMs(): number | undefined {
+    return this.#sender.isIdle && !this.#isOver ? this.#lastActiveMs : undefined;
+  }
+  /** Whether no further request starts, and no further answer is sent. */
+  get #isOver(): boolean {
+    return this.#state === 'closing' || this.#state === 'closed';
+  }
+
+  onClose(callback: () => void): () => void {
+    if (this.isClosed) queueMicrotask(callback);
+    else this.#closeCallbacks.add(callback);
+    return () => void this.#closeCallbacks.delete(callback);
+  }
+
+  admit(principal?: string): void {
+    this.#reader.admit(principal);
+  }
+
+  close(reason: string): void {
+    if (this.#isOver) return;
+    this.#ports.logger.debug({ connection: this.id, reason }, 'connection is closed');
+    this.#end();
+  }
+
+  /** Stops reading, answers complete requests, then closes. */
+  finish(): void {
+    if (this.#state === 'open') this.#become('draining');
+    this.#sender.endPauses();
+    this.scheduleTurn();
+  }
+
+  /** Closes at once without sending pending answers. */
+  destroy(): void {
+    this.#socket.destroy();
+    this.#closed();
+  }
+
+  // Requests
+
+  beginTurn(): void {
+    this.#lastActiveMs = this.#ports.scheduler.begin();
+  }
+
+  /** Starts requests, sends answers, and decides whether to continue reading. */
+  turn(): void {
+    if (this.#isOver) return;
+    this.#sender.cork();
+    const next = this.#startRequests();
+    this.#sender.uncork();
+    if (this.#isOver) return;
+    const { failure } = this.#sender;
+    if (failure !== null) {
+      this.#failed(failure.error);
+    } else if (next === 'yielding') {
+      this.#yield();
+    } else if (next === 'blocked') {
+      this.#reader.pause('blocked');
+    } else if (this.#state === 'open') {
+      this.#reader.resume();
+    } else {
+      this.#reader.pause('blocked');
+      if (this.#sender.isIdle) this.#end();
+    }
+  }
+
+  /** Returns how to continue. `reading`: all complete requests were started. */
+  #startRequests(): 'reading' | 'blocked' | 'yielding' {
+    if (this.#reader.state === 'yielding') return 'yielding';
+    const endMs = this.#lastActiveMs + TURN_MS;
+    for (let isFirst = true; ; isFirst = false) {
+      if (!this.#sender.mayStart()) return 'blocked';
+      // Usually nothing is left, and then the clock is not read.
+      const hasMore = !isFirst && this.#reader.hasMore;
+      if (hasMore && this.#ports.clock.monotonic() >= endMs) return 'yielding';
+      let frame: Buffer | null;
+      try {
+        frame = this.#reader.next();
+      } catch (error) {
+        if (!(error instanceof DecodeError)) throw error;
+        this.refuse(error.message);
+        return 'blocked';
+      }
+      if (frame === null) return 'reading';
+      const endsLater = this.#start(frame);
+      if (this.#isOver) return 'blocked';
+      // Its handler continues after this turn, and that time counts as well.
+      if (endsLater && this.#reader.hasMore) return 'yielding';
+    }
+  }
+
+  /** Returns whether the handler continues in a microtask. */
+  #start(frame: Buffer): boolean {
+    const request = this.#sender.add(SIZE_BYTES + frame.length, this.#reader.takeOverdraft());
+    let answer: ReturnType<FrameHandler>;
+    try {
+      answer = this.#ports.handler(frame, this, request);
+    } catch (error) {
+      request.rejected(error);
+      return false;
+    }
+    if (!isPromise(answer)) {
+      request.resolved(answer);
+      return false;
+    }
+    answer.then(
+      (value) => request.resolved(value),
+      (error) => request.rejected(error),
+    );
+    return answer instanceof Promise;
+  }
+
+  /** Starts the remaining requests after other connections had their turn. */
+  #yield(): void {
+    if (this.#reader.state === 'yielding') return;
+    this.#reader.pause('yielding');
+    this.#ports.scheduler.wait('long', () => {
+      if (this.#isOver) return;
+      this.#reader.pause('blocked');
+      this.beginTurn();
+      this.turn();
+    });
+  }
+
+  /**
+   * Continues at the end of the current turn of the event loop, or of the next one. So all answers until then leave in
+   * one write.
+   */
+  scheduleTurn(): void {
+    if (this.#isTurnScheduled || this.#isOver) return;
+    this.#isTurnScheduled = true;
+    this.#ports.clock.nextTurn(() => {
+      this.#isTurnScheduled = false;
+      this.beginTurn();
+      this.turn();
+    });
+  }
+
+  // Answers
+
+  released({ frameBytes, overdraftBytes }: InFlightRequest): void {
+    this.#reader.release(frameBytes, overdraftBytes);
+  }
+
+  answered(): void {
+    if (this.#sender.isIdle) {
+      this.#lastActiveMs = this.#ports.clock.monotonic();
+      // While the connection is read, all complete requests have started, so there is nothing else to do.
+      if (this.#reader.state === 'reading' && this.#state === 'open' && this.#sender.failure === null) return;
+    }
+    this.scheduleTurn();
+  }
+
+  drained(): void {
+    this.#lastActiveMs = this.#ports.clock.monotonic();
+    this.turn();
+  }
+
+  broke(error: unknown): void {
+    this.#ports.logger.warn(
+      { connection: this.id, err: error },
+      'connection is closed: the log file failed while the response was sent',
+    );
+    this.destroy();
+  }
+
+  // Closing
+
+  /** The client has ended its side. */
+  #ended(): void {
+    if (this.#isOver) return;
+    this.#become('half-closed');
+    this.#sender.endPauses();
+    this.#callBack();
+    this.turn();
+  }
+
+  refuse(reason: string): void {
+    const { logger, warnings } = this.#ports;
+    // Clients with a wrong configuration connect again many times a second.
+    warnings.warn(`${this.listenerName} ${this.clientHost} ${reason}`, (leftOut) => {
+      const fields = { connection: this.id, listener: this.listenerName, leftOut };
+      logger.warn(fields, `connection is closed: ${reason}`);
+    });
+    this.#end();
+  }
+
+  refuseProtocol(protocol: OtherProtocol): void {
+    const { logger, warnings, whereHttpIs } = this.#ports;
+    warnings.warn(`${this.listenerName} ${protocol}`, (leftOut) => {
+      const listener = { name: this.listenerName, securityProtocol: this.securityProtocol };
+      logger.warn({ connection: this.id, leftOut }, mismatch(protocol, listener, whereHttpIs));
+    });
+    const refusal = refusalFor(protocol, whereHttpIs);
+    this.#end(refusal === null ? [] : [refusal]);
+  }
+
+  #failed(error: unknown): void {
+    // These kinds mean a bug in the broker, so the log names them.
+    const isBug = error instanceof Error && /^(Type|Range|Reference|Encode)Error$/.test(error.name);
+    this.refuse(`a request failed: ${error instanceof Error && !isBug ? error.message : String(error)}`);
+  }
+
+  /**
+   * Sends the finished answers and `last`, ends the socket within `CLOSE_MS`, and waits shortly for the client to close
+   * its side.
+   */
+  #end(last: readonly MessagePart[] = []): void {
+    this.#sender.flush();
+    this.#become('closing');
+    this.#stop();
+    this.#destroyAfter(CLOSE_MS);
+    this.#sender.end(last, () => this.#destroyAfter(LINGER_MS));
+  }
+
+  #destroyAfter(ms: number): void {
+    this.#closeTimer?.cancel();
+    this.#closeTimer = null;
+    if (this.#socket.destroyed) return;
+    this.#closeTimer = this.#ports.clock.after(ms, () => this.#socket.destroy());
+  }
+
+  /** The socket was destroyed. */
+  #closed(): void {
+    this.#closeTimer?.cancel();
+    if (this.#state === 'closed') return;
+    const wasOver = this.#isOver;
+    this.#become('closed');
+    if (!wasOver) this.#stop();
+  }
+
+  #stop(): void {
+    this.#reader.stop();
+    this.#callBack();
+    this.#sender.close();
+  }
+
+  #become(state: ConnectionState): void {
+    assertConnectionTransition(this.#state, state);
+    this.#state = state;
+  }
+
+  #callBack(): void {
+    for (const callback of this.#closeCallbacks) {
+      try {
+        callback();
+      } catch (error) {
+        this.#ports.logger.error({ connection: this.id, err: error }, 'a callback of a closed connection failed');
+      }
+    }
+    this.#closeCallbacks.clear();
+  }
+}

@@ -1,0 +1,314 @@
+/**
+ * `samsa.auto.balance`: one broker of the cluster does what `samsa cluster balance` does, again and again, and replaces lost
+ * brokers. It is an ordinary client of the cluster, with the login that brokers use among themselves (ADR 0062).
+ */
+import { KafkaError } from '../../../../protocol/errors.ts';
+import { type Layout, type Move, REASONS } from '../../../admin/balancer/layout.ts';
+import { planBalance, planRemoval } from '../../../admin/balancer/plan.ts';
+import { count, type Finding } from '../../../admin/health/finding.ts';
+import { planned, readLayout, sampleLayout } from '../../../admin/layout.ts';
+import { removeMoveThrottles } from '../../../admin/move-throttle.ts';
+import { cancelMoves, cancelOwn, carryOut, pause } from '../../../admin/moves.ts';
+import { clientConfig } from '../../../client/client-config.ts';
+import { Cluster } from '../../../client/cluster.ts';
+import { partitionName } from '../../../client/offsets.ts';
+import type { Logger } from '../../../common/platform/logging/logger.ts';
+import { AUTO_BALANCE_REPORT } from '../../config/balance-keys.ts';
+import { ongoingReassignments } from '../../metadata/control/reassignment-control.ts';
+import type { MetadataImage } from '../../metadata/image/image.ts';
+import type { MetadataNode } from '../../metadata/metadata-node.ts';
+import type { BrokerPorts } from '../ports.ts';
+import { ClusterHistory } from './cluster-history.ts';
+import { type Batch, batchIn, storeBatch } from './stored-batch.ts';
+
+/** Partitions that move at once. A lost broker is more urgent. */
+const BATCH_SIZE = { balance: 10, repair: 50 };
+/** A stored batch must fit into a config value, also with the longest names of topics. */
+const MOST_BATCH_CHARACTERS = 30_000;
+/** A repair measures the traffic for no longer. */
+const SHORT_SAMPLE_MS = 3_000;
+const IDLE = 'has nothing to move';
+const STUCK = 'They have no leader, or no other broker has room for them. Start the lost brokers, or add new ones.';
+
+/** The time in which this broker is the one that balances. */
+interface Term {
+  readonly cluster: Cluster;
+  /** Cancels the moves in progress, unless the cluster was closed before. */
+  readonly ending: AbortController;
+}
+
+export class AutoBalancer {
+  readonly #ports: BrokerPorts;
+  readonly #metadata: MetadataNode;
+  readonly #logger: Logger;
+  readonly #history: ClusterHistory;
+  readonly #stopping: AbortSignal;
+  #term: Term | undefined;
+  #excluded = '';
+  #status: Finding | undefined;
+
+  /** @param stopping ends the balancer. Moves in progress stay, for the next broker that balances */
+  constructor(ports: BrokerPorts, metadata: MetadataNode, logger: Logger, stopping: AbortSignal) {
+    this.#stopping = stopping;
+    this.#ports = ports;
+    this.#metadata = metadata;
+    this.#logger = logger;
+    this.#history = new ClusterHistory(ports.clock);
+  }
+
+  /** Follows the metadata from now on. */
+  start(): Promise<void> {
+    this.#stopping.addEventListener('abort', () => this.#resign(), { once: true });
+    this.#ports.view.report(AUTO_BALANCE_REPORT, () => JSON.stringify((this.#term && this.#status) ?? null));
+    return this.#metadata.addListener((image, delta) => {
+      if (this.#stopping.aborted) return;
+      this.#history.follow(image, delta);
+      const { nodeId, samsaAutoBalance: isOn, samsaBalanceExcludedBrokers } = this.#config;
+      if (this.#excluded !== samsaBalanceExcludedBrokers.join()) this.#history.disturb();
+      this.#excluded = samsaBalanceExcludedBrokers.join();
+      if (balancerOf(image) !== nodeId) this.#resign();
+      else if (this.#term === undefined && (isOn || batchIn(image) !== undefined)) this.#begin(image);
+      if (!isOn) this.#term?.ending.abort();
+    });
+  }
+
+  get #config() {
+    return this.#ports.view.current();
+  }
+
+  #begin({ brokers }: MetadataImage): void {
+    const { config, nodeConnections } = this.#ports;
+    const { nodeId, interBrokerListenerName: listener } = config;
+    const settings = {
+      ...clientConfig(new Map(), () => ''),
+      clientId: `broker-${nodeId}-balancer`,
+      bootstrapServers: brokers.get(nodeId)!.endpoints.filter(({ name }) => name === listener),
+    };
+    const { clientId, requestTimeoutMs } = settings;
+    const { clock, random, network } = this.#ports;
+    const open = nodeConnections.to(listener, { clientId, requestTimeoutMs });
+    const term = { cluster: new Cluster(settings, { clock, random, network }, open), ending: new AbortController() };
+    this.#term = term;
+    this.#status = undefined;
+    void this.#work(term).finally(() => {
+      term.cluster.close();
+      if (this.#term === term) this.#term = undefined;
+    });
+  }
+
+  #resign(): void {
+    this.#term?.cluster.close();
+    this.#term?.ending.abort();
+    this.#term = undefined;
+  }
+
+  /** Never rejects. */
+  async #work(term: Term): Promise<void> {
+    const { cluster, ending } = term;
+    const rest = (signal: AbortSignal) =>
+      pause(cluster, signal, this.#config.samsaAutoBalanceIntervalMs).catch(() => {});
+    while (!ending.signal.aborted) {
+      try {
+        if (!(await this.#round(term))) await rest(ending.signal);
+      } catch (failure) {
+        if (ending.signal.aborted) break;
+        this.#failed(failure);
+        await rest(ending.signal);
+      }
+    }
+    if (cluster.isClosed) return;
+    try {
+      await this.#cancelStoredBatch(cluster);
+      this.#tell('is off');
+    } catch (failure) {
+      if (cluster.isClosed) return;
+      this.#failed(failure);
+      // The next image begins another term, which tries again.
+      await rest(this.#stopping);
+    }
+  }
+
+  /** Returns whether it has taken an interval already. */
+  async #round(term: Term): Promise<boolean> {
+    const { cluster, ending } = term;
+    const image = this.#metadata.image();
+    const stored = batchIn(image);
+    if (stored !== undefined) {
+      this.#tell(`continues ${count(stored.moves.length, 'move')}`);
+      await this.#carryOut(term, stored);
+      return false;
+    }
+    const { samsaAutoBalanceIntervalMs: intervalMs, samsaAutoBalanceLostBrokerMs: lostMs } = this.#config;
+    const down = this.#history.downMs();
+    const lost = [...down].flatMap(([id, ms]) => (lostMs >= 0 && ms >= lostMs ? [id] : []));
+    const stopping = [...image.brokers.values()].flatMap(({ id, inControlledShutdown }) =>
+      inControlledShutdown ? [id] : [],
+    );
+    const awaited = [...new Set([...down.keys(), ...stopping])].filter(
+      (id) => !lost.includes(id) && hasReplicas(image, id),
+    );
+    if (awaited.length > 0) {
+      const then = lostMs < 0 ? '' : ', or until samsa.auto.balance.lost.broker.ms is over';
+      this.#tell(`waits until ${brokersNamed(awaited)} ${awaited.length === 1 ? 'is' : 'are'} back${then}`);
+      return false;
+    }
+    if (await this.#awaitsOthers(cluster, lost)) return false;
+    // The next moves would take such a rate for an operator's, and keep it.
+    for (const bytesPerSecond of this.#history.leftRates(image))
+      await cluster.retrying(() => removeMoveThrottles(cluster, { moves: [], bytesPerSecond }));
+    const missed = lost.filter((id) => hasReplicas(image, id));
+    const stuck = missed.length > 0 ? await this.#replace(term, missed) : 0;
+    if (stuck === null) return false;
+    if (this.#history.calmMs < intervalMs) {
+      this.#tell('waits until the brokers and the moves of others have not changed for samsa.auto.balance.interval.ms');
+      return false;
+    }
+    const { disturbances } = this.#history;
+    const idle = (text: string): void => {
+      if (stuck === 0) this.#tell(text);
+      else this.#tell(`cannot replace the replicas of ${count(stuck, 'partition')} on ${brokersNamed(missed)}`, STUCK);
+    };
+    if (this.#status?.status !== 'warning' && !this.#status?.text.includes(IDLE)) idle('measures the traffic');
+    const layout = await sampleLayout(cluster, intervalMs, ending.signal);
+    const resting = this.#history.resting(this.#config.samsaAutoBalanceRestMs);
+    const partitions = layout.partitions.map((each) => ({ ...each, isResting: resting.has(partitionName(each)) }));
+    const plan = await planned(cluster, planBalance({ ...layout, partitions }));
+    // An operator who has turned off the election of preferred leaders does not want it from here either.
+    const moves = plan.moves.filter(
+      ({ from, to }) => this.#config.autoLeaderRebalanceEnable || from.join() !== to.join(),
+    );
+    if (moves.length === 0) idle(IDLE);
+    await this.#move(term, layout, moves, 'balance', () => this.#history.disturbances === disturbances);
+    return true;
+  }
+
+  /** Whether moves of others are in progress. Moves to lost brokers would never end, so it cancels them. */
+  async #awaitsOthers(cluster: Cluster, lost: readonly number[]): Promise<boolean> {
+    const ongoing = ongoingReassignments(this.#metadata.image(), null).flatMap(({ partitions }) => partitions);
+    const isHopeless = (adding: readonly number[]): boolean => adding.some((id) => lost.includes(id));
+    if (ongoing.some(({ addingReplicas }) => isHopeless(addingReplicas))) {
+      for (const each of await cancelMoves(cluster, ({ origin, target }) =>
+        isHopeless(target.filter((id) => !origin.includes(id))),
+      )) {
+        this.#logger.warn(
+          { partition: partitionName(each) },
+          'automatic balancing has cancelled a move to a lost broker',
+        );
+      }
+    }
+    // A move that could not be cancelled must not keep other partitions from their repair.
+    const hasOthers = ongoing.some(({ addingReplicas }) => !isHopeless(addingReplicas));
+    if (hasOthers) this.#tell('waits for the moves of others');
+    return hasOthers;
+  }
+
+  /** Makes the replicas of lost brokers again. Returns null if it has moved some, or else how many partitions cannot move. */
+  async #replace(term: Term, lost: readonly number[]): Promise<number | null> {
+    const { cluster, ending } = term;
+    const { disturbances } = this.#history;
+    const { moves, stuck } = await planned(cluster, planRemoval(await readLayout(cluster, ...lost)));
+    if (moves.length === 0) return stuck.length;
+    // The throttle has to allow for the traffic.
+    const layout = await sampleLayout(
+      cluster,
+      Math.min(this.#config.samsaAutoBalanceIntervalMs, SHORT_SAMPLE_MS),
+      ending.signal,
+    );
+    this.#logger.warn(
+      { brokerIds: lost },
+      `automatic balancing replaces ${brokersNamed(lost)}, after samsa.auto.balance.lost.broker.ms`,
+    );
+    await this.#move(term, layout, moves, 'repair', () => this.#history.disturbances === disturbances);
+    return null;
+  }
+
+  /** Begins one batch after the other, as long as the plan `isValid`. */
+  async #move(
+    term: Term,
+    layout: Layout,
+    moves: readonly Move[],
+    kind: keyof typeof BATCH_SIZE,
+    isValid: () => boolean,
+  ): Promise<void> {
+    const traffic = new Map(layout.partitions.map((each) => [partitionName(each), each.traffic]));
+    for (let at = 0; at < moves.length && isValid(); ) {
+      term.ending.signal.throwIfAborted();
+      const next = moves.slice(at, at + BATCH_SIZE[kind]);
+      while (JSON.stringify(next).length > MOST_BATCH_CHARACTERS) next.pop();
+      const why = [...new Set(moves.slice(at).map(({ reason }) => REASONS[reason]))].join(', ');
+      this.#tell(`has ${count(moves.length - at, 'move')} to do: ${kind === 'repair' ? 'a broker is lost' : why}`);
+      for (const move of next) {
+        const { from, to, bytes, reason } = move;
+        const fields = { partition: partitionName(move), from, to, bytes, why: REASONS[reason] };
+        this.#logger.info(fields, 'automatic balancing moves a partition');
+      }
+      // A throttle also counts what in-sync replicas fetch of these partitions. Below that, the moves would never end.
+      const written = next.reduce((sum, move) => sum + (traffic.get(partitionName(move)) ?? 0) * move.to.length, 0);
+      const batch = { bytesPerSecond: this.#config.samsaAutoBalanceBytesPerSecond + written, moves: next };
+      await storeBatch(term.cluster, batch);
+      await this.#carryOut(term, batch);
+      at += next.length;
+    }
+  }
+
+  async #carryOut({ cluster, ending: { signal } }: Term, { moves, bytesPerSecond }: Batch): Promise<void> {
+    try {
+      await carryOut(cluster, moves, { bytesPerSecond, sparesOthers: true, signal, onProgress() {} });
+    } catch (failure) {
+      // The next round must not begin again what somebody has cancelled.
+      this.#history.disturb();
+      await this.#cancelStoredBatch(cluster);
+      throw failure;
+    }
+    await storeBatch(cluster, null);
+  }
+
+  async #cancelStoredBatch(cluster: Cluster): Promise<void> {
+    const batch = batchIn(this.#metadata.image());
+    if (batch === undefined) return;
+    await cancelOwn(cluster, batch.moves);
+    await cluster.retrying(() => removeMoveThrottles(cluster, batch));
+    await storeBatch(cluster, null);
+  }
+
+  #failed(failure: unknown): void {
+    const message = failure instanceof Error ? failure.message : String(failure);
+    const isRefused = failure instanceof KafkaError && failure.error.endsWith('AUTHORIZATION_FAILED');
+    this.#tell(
+      `has failed: ${message}`,
+      isRefused
+        ? "Brokers must authenticate, with SASL or certificates. Add the brokers' user to super.users."
+        : 'It tries again by itself.',
+    );
+  }
+
+  /** Sets what `samsa cluster` shows, and logs it if it is new. With advice it is a warning. */
+  #tell(doing: string, advice?: string): void {
+    const text = `automatic balancing ${doing}`;
+    if (text === this.#status?.text) return;
+    this.#status = advice === undefined ? { status: 'ok', text } : { status: 'warning', text, advice };
+    if (advice === undefined) this.#logger.info({}, text);
+    else this.#logger.warn({}, `${text}. ${advice}`);
+  }
+}
+
+/**
+ * The broker that balances: the active controller, or the live broker with the lowest id if that node is no live broker. A node
+ * that is only a controller has no login for the brokers' listener.
+ */
+function balancerOf({ brokers, controllerId }: MetadataImage): number {
+  const live = [...brokers.values()].flatMap(({ id, fenced, inControlledShutdown }) =>
+    fenced || inControlledShutdown ? [] : [id],
+  );
+  return live.includes(controllerId) ? controllerId : Math.min(...live);
+}
+
+function hasReplicas({ topicsByName }: MetadataImage, id: number): boolean {
+  return [...topicsByName.values()].some(({ partitions }) =>
+    [...partitions.values()].some(({ replicas }) => replicas.includes(id)),
+  );
+}
+
+function brokersNamed(ids: readonly number[]): string {
+  return `${ids.length === 1 ? 'broker' : 'brokers'} ${ids.toSorted((a, b) => a - b).join(', ')}`;
+}

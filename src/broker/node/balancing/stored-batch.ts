@@ -1,0 +1,37 @@
+/** The moves that automatic balancing has begun. They are in the metadata, so that another broker can end them (ADR 0062). */
+import type { Move } from '../../../admin/balancer/layout.ts';
+import { ALL_BROKERS } from '../../../admin/excluded-brokers.ts';
+import type { Cluster } from '../../../client/cluster.ts';
+import { alterConfigs, ConfigOperation } from '../../../client/configs.ts';
+import type { MetadataImage } from '../../metadata/image/image.ts';
+
+const KEY = 'samsa.auto.balance.moves';
+
+export interface Batch {
+  readonly bytesPerSecond: number;
+  readonly moves: readonly Move[];
+}
+
+/** Undefined if none is stored. A value that somebody else has written counts as a batch without moves. */
+export function batchIn(image: MetadataImage): Batch | undefined {
+  const text = image.configs(ALL_BROKERS.type, ALL_BROKERS.name).get(KEY);
+  if (text === undefined) return undefined;
+  try {
+    const { bytesPerSecond, moves } = JSON.parse(text);
+    if (Number.isSafeInteger(bytesPerSecond) && moves.every(isMove)) return { bytesPerSecond, moves };
+  } catch {
+    // It is no JSON, or has no list of moves.
+  }
+  return { bytesPerSecond: 0, moves: [] };
+}
+
+/** Null removes the stored batch. */
+export function storeBatch(cluster: Cluster, batch: Batch | null): Promise<void> {
+  const configOperation = batch === null ? ConfigOperation.DELETE : ConfigOperation.SET;
+  const change = { name: KEY, value: batch && JSON.stringify(batch), configOperation };
+  return cluster.retrying(() => alterConfigs(cluster, ALL_BROKERS, [change]));
+}
+
+function isMove({ topic, partition, from, to }: Move): boolean {
+  return typeof topic === 'string' && to.length === from.length && [partition, ...from, ...to].every(Number.isInteger);
+}

@@ -1,0 +1,94 @@
+/** Reports when the certificates in a node's keystores expire: in the log, as a metric, and to `samsa doctor`. */
+import { X509Certificate } from 'node:crypto';
+import type { Finding } from '../../admin/health/finding.ts';
+import type { Clock, Timer } from '../../common/platform/clock.ts';
+import type { Logger } from '../../common/platform/logging/logger.ts';
+
+const HOUR_MS = 3_600_000;
+const DAY_MS = 24 * HOUR_MS;
+const WARNING_PERIOD_MS = 30 * DAY_MS;
+/** Short-lived certificates get a shorter period. Tools renew them when a third of their lifetime is left. */
+const WARNING_SHARE_OF_LIFETIME = 1 / 4;
+const ADVICE = 'Renew it, then alter ssl.keystore.* of the node or restart it.';
+
+export interface TrackedCertificate {
+  readonly listener: string;
+  readonly subject: string;
+  readonly serialNumber: string;
+  readonly expiresMs: number;
+}
+
+interface Tracked extends TrackedCertificate {
+  nextWarningMs: number;
+  readonly warnFromMs: number;
+}
+
+export class CertificateExpiry {
+  readonly #nodeId: number;
+  readonly #clock: Clock;
+  readonly #logger: Logger;
+  readonly #byListener = new Map<string, { readonly pem: string; readonly chain: readonly Tracked[] }>();
+  #timer: Timer | undefined;
+  #isClosed = false;
+
+  constructor(nodeId: number, clock: Clock, logger: Logger) {
+    this.#nodeId = nodeId;
+    this.#clock = clock;
+    this.#logger = logger;
+  }
+
+  get all(): TrackedCertificate[] {
+    return this.#tracked();
+  }
+
+  /** Replaces the listener's chain, and warns at once if a certificate in it expires soon. */
+  track(listener: string, pem: string): void {
+    if (this.#isClosed || this.#byListener.get(listener)?.pem === pem) return;
+    const chain = pem.split(/(?=-----BEGIN )/).filter((block) => block.startsWith('-----BEGIN CERTIFICATE-----'));
+    this.#byListener.set(listener, { pem, chain: [...new Set(chain)].map((block) => parse(listener, block)) });
+    this.#check();
+  }
+
+  findings(): Finding[] {
+    const nowMs = this.#clock.now();
+    return this.#tracked().flatMap((each) => (nowMs < each.warnFromMs ? [] : [this.#finding(each, nowMs)]));
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#timer?.cancel();
+  }
+
+  #tracked(): Tracked[] {
+    return [...this.#byListener.values()].flatMap(({ chain }) => chain);
+  }
+
+  /** Runs every hour, and logs each certificate once per day. */
+  #check(): void {
+    const nowMs = this.#clock.now();
+    for (const each of this.#tracked()) {
+      if (nowMs < each.nextWarningMs) continue;
+      each.nextWarningMs = nowMs + DAY_MS;
+      this.#logger.warn({ listener: each.listener }, `${this.#finding(each, nowMs).text}. ${ADVICE}`);
+    }
+    this.#timer?.cancel();
+    this.#timer = this.#clock.after(HOUR_MS, () => this.#check(), 'upkeep');
+  }
+
+  #finding({ listener, subject, expiresMs }: Tracked, nowMs: number): Finding {
+    const hasExpired = nowMs > expiresMs;
+    const when = `${hasExpired ? 'expired' : 'expires'} at ${new Date(expiresMs).toISOString()}`;
+    const text = `the certificate "${subject}" of listener ${listener} on node ${this.#nodeId} ${when}`;
+    return { status: hasExpired ? 'problem' : 'warning', text, advice: ADVICE };
+  }
+}
+
+function parse(listener: string, pem: string): Tracked {
+  // Node returns undefined for an empty subject.
+  const { subject = '', serialNumber, validFrom, validTo } = new X509Certificate(pem);
+  const expiresMs = Date.parse(validTo);
+  const lifetimeMs = expiresMs - Date.parse(validFrom);
+  const warnFromMs = expiresMs - Math.min(WARNING_PERIOD_MS, lifetimeMs * WARNING_SHARE_OF_LIFETIME);
+  const name = subject.replaceAll('\n', ', ');
+  return { listener, subject: name, serialNumber, expiresMs, warnFromMs, nextWarningMs: warnFromMs };
+}

@@ -1,0 +1,84 @@
+/**
+ * Creates topics as the principal of a client, in the background: the internal topics of streams groups. Members repeat their wish
+ * with each heartbeat, so a topic is requested once at a time, and a failure is kept for a while and reported.
+ */
+import { LRUCache } from 'lru-cache';
+import { ErrorCode, errorName, toKafkaError } from '../../../protocol/errors.ts';
+import { createTopicsRequest, createTopicsResponse } from '../../../protocol/schema/19-create-topics.ts';
+import type { Clock } from '../../common/platform/clock.ts';
+import type { Logger } from '../../common/platform/logging/logger.ts';
+import { RepeatedWarnings } from '../../common/platform/logging/repeated-warnings.ts';
+import type { ClientTopicCreation, FailedCreation } from '../handlers/context.ts';
+import { contextWithin, type RequestContext } from '../handlers/request-context.ts';
+import type { CreatableTopic } from '../metadata/controller-requests.ts';
+import type { ControllerChannel } from './controller/controller-channel.ts';
+
+const CREATE_TOPICS = { request: createTopicsRequest, response: createTopicsResponse };
+/** Every controller of KRaft serves it. */
+const VERSION = 7;
+const TIMEOUT_MS = 30_000;
+const MAX_FAILURES_BYTES = 8 * 1024 * 1024;
+/** The estimated memory of a failure without its strings. */
+const FAILURE_BYTES = 200;
+
+export class ClientTopics implements ClientTopicCreation {
+  readonly #controller: Pick<ControllerChannel, 'forward'>;
+  readonly #clock: Clock;
+  readonly #logger: Logger;
+  readonly #warnings: RepeatedWarnings;
+  readonly #underWay = new Set<string>();
+  /** By topic name. */
+  readonly #failures = new LRUCache<string, FailedCreation & { readonly untilMs: number }>({
+    maxSize: MAX_FAILURES_BYTES,
+    sizeCalculation: ({ name, message }) => FAILURE_BYTES + 2 * (name.length + message.length),
+  });
+
+  constructor(controller: Pick<ControllerChannel, 'forward'>, clock: Clock, logger: Logger) {
+    this.#controller = controller;
+    this.#clock = clock;
+    this.#logger = logger;
+    this.#warnings = new RepeatedWarnings(clock);
+  }
+
+  create(topics: readonly CreatableTopic[], context: RequestContext, retryAfterMs: number): FailedCreation[] {
+    const nowMs = this.#clock.monotonic();
+    const failureOf = ({ name }: CreatableTopic) => {
+      const failure = this.#failures.get(name);
+      return failure !== undefined && nowMs < failure.untilMs ? failure : undefined;
+    };
+    const due = topics.filter((topic) => failureOf(topic) === undefined && !this.#underWay.has(topic.name));
+    if (due.length > 0) void this.#createAll(due, context, retryAfterMs);
+    return topics.flatMap((topic) => failureOf(topic) ?? []);
+  }
+
+  async #createAll(topics: readonly CreatableTopic[], context: RequestContext, retryAfterMs: number): Promise<void> {
+    for (const { name } of topics) this.#underWay.add(name);
+    const failures = await this.#send(topics, context);
+    for (const { name } of topics) {
+      this.#underWay.delete(name);
+      this.#failures.delete(name);
+    }
+    const untilMs = this.#clock.monotonic() + retryAfterMs;
+    for (const { name, message } of failures) {
+      this.#failures.set(name, { name, message, untilMs });
+      this.#warnings.warn('failed', (leftOut) =>
+        this.#logger.warn(
+          { topic: name, leftOut },
+          `a streams group waits for a topic that cannot be created: ${message}`,
+        ),
+      );
+    }
+  }
+
+  async #send(topics: readonly CreatableTopic[], context: RequestContext): Promise<FailedCreation[]> {
+    try {
+      const asClient = contextWithin(context, { apiVersion: VERSION });
+      const answer = await this.#controller.forward(CREATE_TOPICS, { topics, timeoutMs: TIMEOUT_MS }, asClient);
+      return answer.topics
+        .filter(({ errorCode }) => errorCode !== ErrorCode.NONE && errorCode !== ErrorCode.TOPIC_ALREADY_EXISTS)
+        .map(({ name, errorCode, errorMessage }) => ({ name, message: errorMessage || errorName(errorCode) }));
+    } catch (failure) {
+      return topics.map(({ name }) => ({ name, message: toKafkaError(failure).message }));
+    }
+  }
+}

@@ -1,0 +1,216 @@
+/**
+ * New controllers with the same `controller.quorum.bootstrap.servers` found a cluster together (ADR 0039). Each asks all
+ * others. If one is a member of a cluster, the node joins that cluster. If all are new, the one with the lowest node id
+ * founds a cluster whose voters are all of them, and the others join it.
+ */
+import { sameClusterId } from '../../../protocol/cluster-id.ts';
+import { ErrorCode } from '../../../protocol/errors.ts';
+import { describeQuorumRequest, describeQuorumResponse } from '../../../protocol/schema/55-describe-quorum.ts';
+import { describeClusterRequest, describeClusterResponse } from '../../../protocol/schema/60-describe-cluster.ts';
+import type { Address } from '../../client/client-config.ts';
+import type { BrokerLink } from '../../client/connection-pool.ts';
+import { hostAndPort } from '../../common/net/address.ts';
+import type { Clock } from '../../common/platform/clock.ts';
+import type { Logger } from '../../common/platform/logging/logger.ts';
+import { type Random, randomUuid } from '../../common/platform/random.ts';
+import type { ControllerAddress } from '../config/quorum-config.ts';
+import type { FirstStart } from '../metadata/directories/data-directories.ts';
+import { voterAt } from '../metadata/directories/write-metadata.ts';
+import type { Voters } from '../raft/logged-batch.ts';
+import type { QuorumDescription } from '../raft/messages.ts';
+import { METADATA_TOPIC } from '../raft/raft-log.ts';
+import { NO_DIRECTORY, type ReplicaKey } from '../raft/replica-key.ts';
+import { isVoter } from '../raft/voter-set.ts';
+
+export const DESCRIBE_CLUSTER = [describeClusterRequest, describeClusterResponse] as const;
+const DESCRIBE_QUORUM = [describeQuorumRequest, describeQuorumResponse] as const;
+/** DescribeCluster's `EndpointType` of controllers. */
+export const CONTROLLERS = 2;
+export const RETRY_MS = 500;
+/** Most clusters are started all at once, so the first attempts may fail. */
+const PATIENCE_MS = 5000;
+
+export interface NewController {
+  readonly key: ReplicaKey;
+  /** `CLUSTER_ID`, or null. */
+  readonly clusterId: string | null;
+  /** `controller.quorum.bootstrap.servers` */
+  readonly list: readonly ControllerAddress[];
+  /** The entries of `list` that are this node's own, as far as it knows. */
+  readonly own: readonly ControllerAddress[];
+  readonly listenerName: string;
+}
+
+export interface FoundingPorts {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly logger: Logger;
+  /** Ends the wait for other controllers. */
+  readonly signal: AbortSignal;
+  readonly connect: (address: Address) => Promise<BrokerLink>;
+  /** Begins to answer the questions of other new controllers. Returns a function that ends it. */
+  readonly answer: (self: QuorumDescription, clusterId: string) => Promise<() => void>;
+}
+
+/** A controller that belongs to no cluster yet. */
+interface Newcomer {
+  readonly at: ControllerAddress;
+  readonly key: ReplicaKey;
+  /** Empty if it has none. */
+  readonly clusterId: string;
+  readonly list: string;
+}
+
+interface Member {
+  readonly at: ControllerAddress;
+  readonly clusterId: string;
+  /** Empty if a leader is known, which then tells the voters. */
+  readonly voters: Voters;
+}
+
+export async function foundOrJoin(node: NewController, ports: FoundingPorts): Promise<FirstStart> {
+  const { clock, logger, signal } = ports;
+  const names = node.list.map(nameOf).join(', ');
+  logger.info({}, `this node is new: it joins the cluster of the controllers at ${names}, or founds one with them`);
+  const patientUntilMs = clock.monotonic() + PATIENCE_MS;
+  const endAnswers = await ports.answer(describeNewController(node), node.clusterId ?? '');
+  let said = '';
+  try {
+    for (;;) {
+      const met = await Promise.all(
+        node.list.map((at) => (node.own.includes(at) ? newcomer(node, at) : ask(at, ports.connect))),
+      );
+      signal.throwIfAborted();
+      const decision = decide(node, met, ports.random);
+      if (typeof decision !== 'string') return decision;
+      if (decision !== said && clock.monotonic() >= patientUntilMs) {
+        said = decision;
+        logger.warn({}, `this node is new and belongs to no cluster yet: ${decision}`);
+      }
+      await new Promise<void>((resolve) => void clock.after(RETRY_MS, resolve));
+      signal.throwIfAborted();
+    }
+  } finally {
+    endAnswers();
+  }
+}
+
+/** Returns what this node waits for if it can neither join nor found a cluster yet. */
+function decide(
+  node: NewController,
+  met: readonly (Newcomer | Member | undefined)[],
+  random: Random,
+): FirstStart | string {
+  const member = met.find((each) => each !== undefined && 'voters' in each);
+  if (member !== undefined && 'voters' in member) return join(node, member);
+  const newcomers = met.filter((each) => each !== undefined && 'key' in each);
+  const missing = node.list.filter((_, index) => met[index] === undefined).map(nameOf);
+  if (missing.length > 0) {
+    return (
+      `it waits for the ${missing.length > 1 ? 'controllers' : 'controller'} at ${missing.join(', ')}. A new cluster begins when ` +
+      'all controllers of controller.quorum.bootstrap.servers run. To begin with one of them alone, format its directories ' +
+      'with samsa format --standalone'
+    );
+  }
+  const founders = new Map<number, Newcomer>();
+  for (const each of newcomers) {
+    const known = founders.get(each.key.id) ?? each;
+    if (known.key.directoryId !== each.key.directoryId) {
+      return `the controllers at ${nameOf(known.at)} and ${nameOf(each.at)} both have node.id=${each.key.id}. Give each its own`;
+    }
+    if (each.list !== namesOf(node.list)) {
+      return `controller.quorum.bootstrap.servers is ${each.list} at ${nameOf(each.at)}, and ${namesOf(node.list)} here. Write the same on all`;
+    }
+    founders.set(known.key.id, known);
+  }
+  const clusterIds = new Set(newcomers.flatMap(({ clusterId }) => (clusterId === '' ? [] : [clusterId])));
+  if ([...clusterIds].some((id, _, [first]) => !sameClusterId(id, first!)))
+    return `its controllers have different cluster ids: ${[...clusterIds].join(', ')}`;
+  if (founders.size === 1 && founders.has(node.key.id)) {
+    return (
+      `${namesOf(node.list)} all lead to this node. If it is the only controller, write only its own address into ` +
+      'controller.quorum.bootstrap.servers, otherwise one address for each'
+    );
+  }
+  const [founder = -1] = [...founders.keys()].sort((a, b) => a - b);
+  if (founder !== node.key.id) return `node ${founder} is going to found the cluster`;
+  const voters = Array.from(founders.values(), ({ key, at }) => voterAt(key, { name: node.listenerName, ...at }));
+  return { clusterId: [...clusterIds][0] ?? randomUuid(random), voters };
+}
+
+function join({ clusterId, key }: NewController, member: Member): FirstStart | string {
+  if (clusterId !== null && !sameClusterId(clusterId, member.clusterId)) {
+    return `the cluster of ${nameOf(member.at)} has the id ${member.clusterId}, and this node has CLUSTER_ID=${clusterId}`;
+  }
+  return { clusterId: member.clusterId, voters: isVoter(member.voters, key) ? member.voters : null };
+}
+
+/** Undefined if the controller does not answer yet. */
+async function ask(at: ControllerAddress, connect: FoundingPorts['connect']): Promise<Newcomer | Member | undefined> {
+  try {
+    const link = await connect(at);
+    try {
+      const { clusterId } = await link.send(DESCRIBE_CLUSTER, { endpointType: CONTROLLERS });
+      const { topics, nodes } = await link.send(DESCRIBE_QUORUM, {
+        topics: [{ topicName: METADATA_TOPIC, partitions: [{ partitionIndex: 0 }] }],
+      });
+      const partition = topics[0]?.partitions[0];
+      if (partition === undefined) return undefined;
+      const { errorCode, leaderId, observers, currentVoters } = partition;
+      const [self] = observers;
+      const listenersOf = (id: number) => nodes.find(({ nodeId }) => nodeId === id)?.listeners ?? [];
+      if (errorCode === ErrorCode.NONE && leaderId < 0 && self !== undefined) {
+        const list = nodes.flatMap(({ listeners }) => listeners);
+        return {
+          at,
+          key: { id: self.replicaId, directoryId: self.replicaDirectoryId },
+          clusterId,
+          list: namesOf(list),
+        };
+      }
+      if (clusterId === '') return undefined;
+      const voters = currentVoters.flatMap(({ replicaId: id, replicaDirectoryId: directoryId }) =>
+        listenersOf(id).map((listener) => voterAt({ id, directoryId }, listener)),
+      );
+      return { at, clusterId, voters: leaderId < 0 ? voters : [] };
+    } finally {
+      link.close();
+    }
+  } catch {
+    return undefined;
+  }
+}
+
+/** How a new controller answers DescribeQuorum: it knows no voters, and the controllers of its configuration. */
+export function describeNewController({ key, list, listenerName }: NewController): QuorumDescription {
+  const unknown = { lastFetchTimestamp: -1, lastCaughtUpTimestamp: -1 };
+  return {
+    error: 'NONE',
+    leaderId: -1,
+    leaderEpoch: 0,
+    leaderEndpoints: [],
+    highWatermark: -1,
+    voters: [],
+    observers: [{ ...key, logEndOffset: 0, ...unknown }],
+    // As in Kafka, they get ids below −1, which no node has.
+    nodes: list.map((at, index) =>
+      voterAt({ id: -2 - index, directoryId: NO_DIRECTORY }, { name: listenerName, ...at }),
+    ),
+  };
+}
+
+function newcomer({ key, clusterId, list }: NewController, at: ControllerAddress): Newcomer {
+  return { at, key, clusterId: clusterId ?? '', list: namesOf(list) };
+}
+
+function nameOf({ host, port }: ControllerAddress): string {
+  return hostAndPort(host, port);
+}
+
+/** The same for lists in another order. */
+function namesOf(list: readonly ControllerAddress[]): string {
+  return list
+    .map((each) => nameOf(each).toLowerCase())
+    .sort()
+    .join(',');
+}

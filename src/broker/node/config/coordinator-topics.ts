@@ -1,0 +1,110 @@
+/** The internal topics of the coordinators and of tiered storage, as the broker's configuration wants them. */
+
+import { ConfigError } from '../../../common/config/config-error.ts';
+import type { BrokerConfig } from '../../config/broker-config.ts';
+import {
+  GROUP_METADATA_TOPIC,
+  REMOTE_METADATA_TOPIC,
+  SHARE_GROUP_STATE_TOPIC,
+  TRANSACTION_STATE_TOPIC,
+} from '../../config/system-topics.ts';
+import { allowsTieredTopics } from '../../config/tiered-storage.ts';
+import type { CoordinatorTopic } from '../../coordinator/coordinators.ts';
+import type { GrowingTopic } from '../../metadata/controller-config.ts';
+
+/** Topics whose replication factor is not set. */
+export function growingTopics(config: BrokerConfig): GrowingTopic[] {
+  // The schema registry creates its topic as a client. Schemas need as many replicas as offsets.
+  const schemas = { ...offsetsTopic(config), name: config.schemaRegistryTopic, configs: [] };
+  const ofCoordinators = [offsetsTopic(config), transactionTopic(config), shareStateTopic(config)];
+  const ofTier = allowsTieredTopics(config) ? [remoteMetadataTopic(config)] : [];
+  return [...ofCoordinators, ...ofTier, ...(config.schemaRegistry === 'full' ? [schemas] : [])]
+    .filter(({ isReplicationSet }) => !isReplicationSet)
+    .map(({ name, replicationFactor, configs }) => {
+      const minIsr = configs.find((entry) => entry.name === 'min.insync.replicas');
+      return { name, replicationFactor, minInsyncReplicas: minIsr === undefined ? null : Number(minIsr.value) };
+    });
+}
+
+export function offsetsTopic(config: BrokerConfig): CoordinatorTopic {
+  return {
+    name: GROUP_METADATA_TOPIC,
+    numPartitions: config.offsetsTopicNumPartitions,
+    replicationFactor: config.offsetsTopicReplicationFactor,
+    isReplicationSet: config.original('offsets.topic.replication.factor') !== undefined,
+    configs: [
+      { name: 'cleanup.policy', value: 'compact' },
+      { name: 'compression.type', value: 'producer' },
+      { name: 'segment.bytes', value: String(config.offsetsTopicSegmentBytes) },
+    ],
+    configPrefix: 'offsets.topic',
+    users: 'consumer groups',
+  };
+}
+
+/** As in Kafka, a decision must not be lost with an unclean leader election. */
+export function transactionTopic(config: BrokerConfig): CoordinatorTopic {
+  return {
+    name: TRANSACTION_STATE_TOPIC,
+    numPartitions: config.transactionStateLogNumPartitions,
+    replicationFactor: config.transactionStateLogReplicationFactor,
+    isReplicationSet: config.original('transaction.state.log.replication.factor') !== undefined,
+    configs: [
+      { name: 'cleanup.policy', value: 'compact' },
+      { name: 'compression.type', value: 'uncompressed' },
+      // The number of replicas limits it.
+      { name: 'min.insync.replicas', value: String(config.transactionStateLogMinIsr) },
+      { name: 'segment.bytes', value: String(config.transactionStateLogSegmentBytes) },
+      { name: 'unclean.leader.election.enable', value: 'false' },
+    ],
+    configPrefix: 'transaction.state.log',
+    users: 'transactional producers',
+  };
+}
+
+/** Its keys are those of Kafka's `TopicBasedRemoteLogMetadataManager`. Throws `ConfigError` if one is no number. */
+export function remoteMetadataTopic(config: BrokerConfig): CoordinatorTopic {
+  const configPrefix = `${config.remoteLogMetadataManagerImplPrefix}remote.log.metadata.topic`;
+  const number = (name: string, byDefault: number): number => {
+    const text = config.original(`${configPrefix}.${name}`)?.trim() ?? String(byDefault);
+    if (/^-?\d+$/.test(text)) return Number(text);
+    throw new ConfigError(`${configPrefix}.${name}=${text} is not allowed. It must be a whole number.`);
+  };
+  return {
+    name: REMOTE_METADATA_TOPIC,
+    numPartitions: number('num.partitions', 50),
+    replicationFactor: number('replication.factor', 3),
+    isReplicationSet: config.original(`${configPrefix}.replication.factor`) !== undefined,
+    configs: [
+      { name: 'cleanup.policy', value: 'delete' },
+      // After a power failure, a lost record would hide a segment that has left the disk.
+      { name: 'flush.messages', value: '1' },
+      { name: 'min.insync.replicas', value: String(number('min.isr', 2)) },
+      { name: 'remote.storage.enable', value: 'false' },
+      { name: 'retention.bytes', value: '-1' },
+      { name: 'retention.ms', value: String(number('retention.ms', -1)) },
+      { name: 'unclean.leader.election.enable', value: 'false' },
+    ],
+    configPrefix,
+    users: 'tiered topics',
+  };
+}
+
+/** The coordinator deletes old records itself. */
+export function shareStateTopic(config: BrokerConfig): CoordinatorTopic {
+  return {
+    name: SHARE_GROUP_STATE_TOPIC,
+    numPartitions: config.shareCoordinatorStateTopicNumPartitions,
+    replicationFactor: config.shareCoordinatorStateTopicReplicationFactor,
+    isReplicationSet: config.original('share.coordinator.state.topic.replication.factor') !== undefined,
+    configs: [
+      { name: 'cleanup.policy', value: 'delete' },
+      { name: 'compression.type', value: 'producer' },
+      { name: 'min.insync.replicas', value: String(config.shareCoordinatorStateTopicMinIsr) },
+      { name: 'retention.ms', value: '-1' },
+      { name: 'segment.bytes', value: String(config.shareCoordinatorStateTopicSegmentBytes) },
+    ],
+    configPrefix: 'share.coordinator.state.topic',
+    users: 'share groups',
+  };
+}

@@ -1,0 +1,181 @@
+/**
+ * Certificates, truststores and principal mapping of the TLS listeners. Loads them at the start and after each config
+ * change. Loaded only for TLS listeners.
+ */
+import { X509Certificate } from 'node:crypto';
+import { KafkaError } from '../../../../protocol/errors.ts';
+import { ConfigError } from '../../../common/config/config-error.ts';
+import type { Logger } from '../../../common/platform/logging/logger.ts';
+import { oldCertificates } from '../../../common/platform/network/certificate-rules.ts';
+import type { ListenerTls } from '../../../common/platform/network/tls-front.ts';
+import { checkTls } from '../../../common/platform/network/tls-front.ts';
+import type { BrokerConfig } from '../../config/broker-config.ts';
+import { listenerPrefix } from '../../config/listeners/listener-values.ts';
+import { negotiated } from '../../config/security/client-tls.ts';
+import { PEM_CERTIFICATE, tlsIdentity, trustedCertificates } from '../../config/security/keystore.ts';
+import { type SslConfig, sslConfig } from '../../config/security/ssl-config.ts';
+import type { Settings } from '../../config/settings.ts';
+import { subjectName } from '../../security/distinguished-name.ts';
+import { SslPrincipalMapper } from '../../security/ssl-principal-mapper.ts';
+import type { CertificateExpiry } from '../certificate-expiry.ts';
+
+interface Listener {
+  readonly name: string;
+  readonly isSasl: boolean;
+  readonly mapper: SslPrincipalMapper;
+  current: ListenerTls;
+}
+
+export class ListenersTls {
+  readonly #listeners: readonly Listener[];
+  readonly #logger: Logger;
+  readonly #expiry: CertificateExpiry;
+  /** Reloads run one after another, so that the last change wins. */
+  #reloading: Promise<void> = Promise.resolve();
+
+  private constructor(listeners: readonly Listener[], logger: Logger, expiry: CertificateExpiry) {
+    this.#expiry = expiry;
+    this.#listeners = listeners;
+    this.#logger = logger;
+  }
+
+  /** Rejects with `ConfigError`. */
+  static async load(
+    { listeners, settings }: BrokerConfig,
+    logger: Logger,
+    expiry: CertificateExpiry,
+  ): Promise<ListenersTls> {
+    const loaded: Listener[] = [];
+    for (const { name, securityProtocol } of listeners) {
+      if (!securityProtocol.endsWith('SSL')) continue;
+      const isSasl = securityProtocol === 'SASL_SSL';
+      const ssl = sslConfig(settings, name, isSasl);
+      const current = await listenerTls(name, ssl);
+      warnOfOldCertificates(logger, name, current);
+      expiry.track(name, current.cert);
+      loaded.push({ name, isSasl, mapper: principalMapper(ssl), current });
+    }
+    return new ListenersTls(loaded, logger, expiry);
+  }
+
+  get current(): ReadonlyMap<string, ListenerTls> {
+    return new Map(this.#listeners.map(({ name, current }) => [name, current]));
+  }
+
+  /** Maps a client's certificate to a principal's name. Throws `NoMatchingRuleError`. */
+  principalOf(listener: string, certificate: Buffer): string {
+    return this.#listeners.find(({ name }) => name === listener)!.mapper.principalOf(subjectName(certificate));
+  }
+
+  /** Rejects with `KafkaError` INVALID_REQUEST if a listener cannot work with `settings`. */
+  async validate(settings: Settings): Promise<void> {
+    for (const listener of this.#listeners) {
+      try {
+        await changed(listener, settings);
+      } catch (cause) {
+        if (!(cause instanceof ConfigError)) throw cause;
+        const message = `Validation of dynamic config update of SSLFactory failed: ${cause.message}`;
+        throw new KafkaError('INVALID_REQUEST', message, { cause });
+      }
+    }
+  }
+
+  /**
+   * Reads the stores again, and calls `onChange` for each listener that has changed. If a store cannot be read, its
+   * listener stays unchanged.
+   */
+  reload(settings: Settings, onChange: (listener: string, tls: ListenerTls) => void): Promise<void> {
+    this.#reloading = this.#reloading.then(async () => {
+      for (const listener of this.#listeners) {
+        const { name } = listener;
+        try {
+          const tls = await changed(listener, settings);
+          if (JSON.stringify(tls) === JSON.stringify(listener.current)) continue;
+          listener.current = tls;
+          warnOfOldCertificates(this.#logger, name, tls);
+          this.#expiry.track(name, tls.cert);
+          onChange(name, tls);
+          this.#logger.info({ listener: name }, 'reloaded the certificates of the listener');
+        } catch (err) {
+          this.#logger.error(
+            { listener: name, err },
+            'the changed certificates of the listener are invalid; it keeps the previous ones',
+          );
+        }
+      }
+    });
+    return this.#reloading;
+  }
+}
+
+/** The new configuration of a listener. Also throws `ConfigError` for changes that Kafka refuses at run time. */
+async function changed({ name, isSasl, current }: Listener, settings: Settings): Promise<ListenerTls> {
+  const ssl = sslConfig(settings, name, isSasl);
+  const tls = await listenerTls(name, ssl);
+  if (current.ca === undefined && tls.ca !== undefined) {
+    throw new ConfigError('Cannot add SSL truststore to an existing listener for which no truststore was configured.');
+  }
+  const [before, after] = [new X509Certificate(current.cert), new X509Certificate(tls.cert)];
+  const [oldName, newName] = [subjectName(before.raw), subjectName(after.raw)];
+  if (!ssl.allowDnChanges && oldName.toLowerCase() !== newName.toLowerCase()) {
+    throw new ConfigError(`Keystore DistinguishedName does not match: existing={DN=${oldName}}, new={DN=${newName}}`);
+  }
+  const kept = alternativeNames(after);
+  if (!ssl.allowSanChanges && alternativeNames(before).some((each) => !kept.includes(each))) {
+    throw new ConfigError(
+      `Keystore SubjectAltNames do not match: existing={SAN=${before.subjectAltName ?? ''}}, new={SAN=${after.subjectAltName ?? ''}}`,
+    );
+  }
+  return tls;
+}
+
+function alternativeNames({ subjectAltName }: X509Certificate): string[] {
+  return subjectAltName === undefined ? [] : subjectAltName.split(', ');
+}
+
+/** Rejects with `ConfigError`. */
+export async function listenerTls(name: string, ssl: SslConfig): Promise<ListenerTls> {
+  const ca = await trustedCertificates(ssl);
+  const prefix = listenerPrefix(name);
+  if (ca === null && ssl.clientAuth !== 'none') {
+    throw new ConfigError(
+      `The listener ${name} asks for client certificates (ssl.client.auth=${ssl.clientAuth}) but has no truststore, so a certificate of any ` +
+        `public CA would authenticate. Set ${prefix}ssl.truststore.location to your CA, or ${prefix}ssl.client.auth=none.`,
+    );
+  }
+  const tls: ListenerTls = {
+    ...(await tlsIdentity(ssl)),
+    ...(ca === null ? {} : { ca: [...ca] }),
+    ...negotiated(ssl),
+    clientAuth: ssl.clientAuth,
+  };
+  try {
+    checkTls(tls);
+  } catch (cause) {
+    throw new ConfigError(`${ssl.prefix}ssl.…: TLS cannot be set up with these: ${String(cause)}.`, { cause });
+  }
+  return tls;
+}
+
+/** Names certificates that Java clients accept and many others refuse. */
+export function warnOfOldCertificates(logger: Logger, listener: string, { cert, ca = [] }: ListenerTls): void {
+  const old = oldCertificates([...(cert.match(PEM_CERTIFICATE) ?? []), ...ca]);
+  if (old.length === 0) return;
+  logger.warn(
+    { listener },
+    `old certificates on ${listener}: ${old.join('; ')}. Java clients accept this. Others refuse it (librdkafka, Python, ` +
+      'Node, browsers): issue new ones with SHA-256 and RSA keys of 2048 bits',
+  );
+}
+
+/** Throws `ConfigError`. */
+export function principalMapper({ principalMappingRules, prefix }: SslConfig): SslPrincipalMapper {
+  try {
+    return new SslPrincipalMapper(principalMappingRules);
+  } catch (cause) {
+    throw new ConfigError(
+      `${prefix}ssl.principal.mapping.rules=${principalMappingRules} cannot be read: ${String(cause)}.`,
+      { cause },
+    );
+  }
+}

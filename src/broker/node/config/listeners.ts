@@ -1,0 +1,56 @@
+/** Creates what the listeners need beside sockets, and determines their advertised addresses. */
+
+import type { BoundListener } from '../../../common/net/connection.ts';
+import type { Logger } from '../../../common/platform/logging/logger.ts';
+import type { BrokerConfig } from '../../config/broker-config.ts';
+import { SECURITY_PROTOCOLS } from '../../config/listeners/listeners.ts';
+import type { Endpoint } from '../../metadata/image/image.ts';
+import type { CertificateExpiry } from '../certificate-expiry.ts';
+import type { SaslListener, SaslListenersOptions } from '../requests/sasl-listener.ts';
+import type { ListenersTls } from './listener-tls.ts';
+
+/** Null without TLS listeners. The TLS code is not loaded then. */
+export async function listenersTls(
+  config: BrokerConfig,
+  logger: Logger,
+  expiry: CertificateExpiry,
+): Promise<ListenersTls | null> {
+  if (!config.listeners.some(({ securityProtocol }) => securityProtocol.endsWith('SSL'))) return null;
+  const { ListenersTls } = await import('./listener-tls.ts');
+  return ListenersTls.load(config, logger, expiry);
+}
+
+/** Empty without SASL listeners. The SASL code is not loaded then. */
+export async function openSaslListeners(options: SaslListenersOptions): Promise<ReadonlyMap<string, SaslListener>> {
+  if (!options.listeners.some(({ sasl }) => sasl !== undefined)) return new Map();
+  const { saslListeners } = await import('../requests/sasl-listener.ts');
+  return saslListeners(options);
+}
+
+/** The addresses for clients. */
+export function advertisedEndpoints(config: BrokerConfig, bound: readonly BoundListener[]): Endpoint[] {
+  return config.advertisedListeners.map((listener) => registered(listener, config, bound));
+}
+
+/** The addresses for other nodes of the quorum. */
+export function controllerEndpoints(config: BrokerConfig, bound: readonly BoundListener[]): Endpoint[] {
+  return config.controllerEndpoints.map((listener) => registered(listener, config, bound));
+}
+
+/** An address as in the metadata. */
+function registered(
+  listener: BrokerConfig['advertisedListeners'][number],
+  { securityProtocols }: BrokerConfig,
+  bound: readonly BoundListener[],
+): Endpoint {
+  const securityProtocol = SECURITY_PROTOCOLS.indexOf(securityProtocols.get(listener.name) ?? 'PLAINTEXT');
+  return { ...withBoundPort(listener, bound), securityProtocol };
+}
+
+/** Replaces port 0 with the port that was bound. */
+function withBoundPort(
+  { name, host, port }: { readonly name: string; readonly host: string; readonly port: number },
+  bound: readonly BoundListener[],
+) {
+  return { name, host, port: port === 0 ? (bound.find((listener) => listener.name === name)?.port ?? 0) : port };
+}

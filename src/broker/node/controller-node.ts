@@ -1,0 +1,128 @@
+/**
+ * A node that is only a controller (`process.roles=controller`). It has the metadata log and a listener for other nodes.
+ * It has no topics and serves no clients, and the metadata does not list it as a broker.
+ */
+
+import type { Scheduler } from '../../common/async/scheduler.ts';
+import type { BoundListener } from '../../common/net/connection.ts';
+import type { Logger } from '../../common/platform/logging/logger.ts';
+import type { Executor } from '../../common/platform/workers/executor.ts';
+import type { Sandbox } from '../../common/platform/workers/sandbox.ts';
+import type { Settings } from '../config/settings.ts';
+import { ConfigResource, configResource } from '../metadata/image/image.ts';
+import type { Authorizer } from '../security/authorizer.ts';
+import type { MetadataCredentialsOptions } from '../security/sasl/scram-credentials.ts';
+import type { CertificateExpiry } from './certificate-expiry.ts';
+import { type ConfigFollower, ConfigFollowers } from './config/config-followers.ts';
+import { controllerDiskProblems } from './disk-problems.ts';
+import type { MetricFamily } from './metrics/metric-family.ts';
+import { type NodeOptions, type OpenNode, openNode } from './open-node.ts';
+import type { AuditLog } from './requests/audit-log.ts';
+import { RunningParts } from './running-parts.ts';
+
+export class ControllerNode {
+  readonly #node: OpenNode;
+  readonly #running: RunningParts;
+  readonly #configFollowers: ConfigFollowers;
+
+  private constructor(node: OpenNode, running: RunningParts, configFollowers: ConfigFollowers) {
+    this.#node = node;
+    this.#running = running;
+    this.#configFollowers = configFollowers;
+  }
+
+  /** Resolves when the quorum has a leader. Rejects as `Broker.start` does. */
+  static start(options: NodeOptions): Promise<ControllerNode> {
+    return RunningParts.start(options.logger, async (running) => {
+      const node = await openNode(options, running);
+      const configFollowers = new ConfigFollowers();
+      await followCertificates(node, configFollowers);
+      return new ControllerNode(node, running, configFollowers);
+    });
+  }
+
+  get boundListeners(): readonly BoundListener[] {
+    return this.#node.boundListeners;
+  }
+
+  /** Where logins look up SCRAM users and delegation tokens. */
+  get credentials(): MetadataCredentialsOptions {
+    return this.#node.credentials;
+  }
+
+  /** Null if ACLs are not enforced. */
+  get authorizer(): Authorizer | null {
+    return this.#node.parts.authorizer;
+  }
+
+  get audit(): Pick<AuditLog, 'refusedRoute'> | null {
+    return this.#node.parts.audit;
+  }
+
+  get certificates(): Pick<CertificateExpiry, 'track'> {
+    return this.#node.parts.certificates;
+  }
+
+  get executor(): Executor {
+    return this.#node.ports.executor;
+  }
+
+  get sandbox(): Sandbox {
+    return this.#node.ports.sandbox;
+  }
+
+  get scheduler(): Scheduler {
+    return this.#node.parts.scheduler;
+  }
+
+  /** The node's current settings. */
+  get settings(): Settings {
+    return this.#node.ports.view.current().settings;
+  }
+
+  /** Informs `follower` of changes to configs, without a check before. Returns a function that stops this. */
+  onConfigs(follower: ConfigFollower): () => void {
+    return this.#configFollowers.add(follower);
+  }
+
+  /** A logger for code around the node. */
+  loggerNamed(name: string): Logger {
+    return this.#node.ports.loggers.named(name);
+  }
+
+  /** The node's metrics for Prometheus. Requests are timed from the first call on. */
+  async metrics(): Promise<MetricFamily[]> {
+    const { nodeMetrics } = await import('./metrics/broker-metrics.ts');
+    const { parts, stats, sockets, controllers, loopWatch } = this.#node;
+    return nodeMetrics({
+      ...parts,
+      stats,
+      sockets,
+      logins: controllers.logins,
+      slices: parts.scheduler.slices(),
+      loopHolds: loopWatch?.holds ?? new Map(),
+    });
+  }
+
+  /** What will keep the controller from its work, and what to do. */
+  problems(): string[] {
+    return controllerDiskProblems(this.#node.ports.rooms);
+  }
+
+  /** Hands leadership over, flushes and closes everything. May be called repeatedly. */
+  stop(): Promise<void> {
+    return this.#running.stop();
+  }
+}
+
+/** New connections use altered certificates (`kafka-configs --bootstrap-controller … --entity-type brokers`). */
+function followCertificates({ ports, parts, tls, sockets }: OpenNode, followers: ConfigFollowers): Promise<void> {
+  const { view, nodeConnections } = ports;
+  return parts.metadata.addListener(async (_, { configs }) => {
+    if (![...configs.keys()].some((key) => configResource(key).type === ConfigResource.BROKER)) return;
+    const { settings } = view.current();
+    void tls?.reload(settings, (listener, changed) => sockets.updateTls(listener, changed));
+    followers.altered(settings);
+    void nodeConnections.reload();
+  });
+}

@@ -1,0 +1,85 @@
+import { ErrorCode, KafkaError } from '../../../../protocol/errors.ts';
+import type { Decoded, Encodable, Message } from '../../../../protocol/schema/table.ts';
+import type { Api } from '../../../client/broker-connection.ts';
+import { ConnectionError } from '../../../common/net/client-socket.ts';
+import type { Clock } from '../../../common/platform/clock.ts';
+import type { Peer } from '../../raft/messages.ts';
+import type { NodeClient } from '../peers/node-client.ts';
+
+export interface ActiveControllerOptions {
+  /** The active controller as far as this node knows; undefined between two of them. Throws when this node will learn of none any more. */
+  readonly activeController: () => Peer | undefined;
+  readonly nodes: NodeClient;
+  readonly clock: Clock;
+}
+
+/** The pause between two attempts. */
+const RETRY_MS = 20;
+
+/**
+ * Sends requests to the active controller, whichever node that is. If the controller changes or a connection breaks,
+ * unanswered requests are sent again. Corresponds to Kafka's `NodeToControllerRequestThread`.
+ */
+export class ActiveController {
+  readonly #options: ActiveControllerOptions;
+  #controllerId = -1;
+  #isClosed = false;
+
+  constructor(options: ActiveControllerOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * Rejects with REQUEST_TIMED_OUT if no active controller answers in time.
+   * @param connection see `NodeClient.send`
+   * @param isRefused recognises answers of nodes that are not the active controller
+   */
+  async send<Req extends Message, Res extends Message>(
+    connection: string,
+    api: Api<Req, Res>,
+    body: Encodable<Req>,
+    timeoutMs: number,
+    isRefused: (answer: Decoded<Res>) => boolean = hasMoved,
+  ): Promise<Decoded<Res>> {
+    const { activeController, nodes, clock } = this.#options;
+    const deadlineMs = clock.monotonic() + timeoutMs;
+    for (;;) {
+      if (this.#isClosed) throw new KafkaError('BROKER_NOT_AVAILABLE', 'this node is shutting down');
+      const controller = activeController();
+      if (controller !== undefined) {
+        this.changed(controller.id);
+        try {
+          const answer = await nodes.send(controller, api, body, connection);
+          if (!isRefused(answer)) return answer;
+        } catch (failure) {
+          if (!(failure instanceof ConnectionError)) throw failure;
+        }
+      }
+      if (clock.monotonic() >= deadlineMs) {
+        throw new KafkaError(
+          'REQUEST_TIMED_OUT',
+          `no active controller answered ${api[0].name} within ${timeoutMs} ms`,
+        );
+      }
+      await new Promise<void>((resolve) => clock.after(RETRY_MS, resolve));
+    }
+  }
+
+  /** Does not wait for answers of the previous controller. The id is −1 if there is none now. */
+  changed(controllerId: number): void {
+    if (controllerId !== this.#controllerId) this.#options.nodes.disconnect();
+    this.#controllerId = controllerId;
+  }
+
+  /** Rejects pending requests. */
+  close(): void {
+    this.#isClosed = true;
+    this.#options.nodes.close();
+  }
+}
+
+/** A controller also resigns if its metadata log has failed, for instance because the disk is full. */
+function hasMoved(answer: object): boolean {
+  if (!('errorCode' in answer)) return false;
+  return answer.errorCode === ErrorCode.NOT_CONTROLLER || answer.errorCode === ErrorCode.KAFKA_STORAGE_ERROR;
+}

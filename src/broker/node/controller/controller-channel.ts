@@ -1,0 +1,220 @@
+/**
+ * Connects a broker to the active controller, in this process or elsewhere. Forwards requests of clients in envelopes
+ * (KIP-590) and sends the broker's own. Slow requests of clients never delay heartbeats or ISR changes. Corresponds to
+ * Kafka's `NodeToControllerChannelManager`s.
+ */
+import { ErrorCode, errorName, KafkaError } from '../../../../protocol/errors.ts';
+import { decodeResponse } from '../../../../protocol/frames.ts';
+import { createTopicsRequest, createTopicsResponse } from '../../../../protocol/schema/19-create-topics.ts';
+import { describeQuorumRequest, describeQuorumResponse } from '../../../../protocol/schema/55-describe-quorum.ts';
+import { alterPartitionRequest, alterPartitionResponse } from '../../../../protocol/schema/56-alter-partition.ts';
+import {
+  brokerRegistrationRequest,
+  brokerRegistrationResponse,
+} from '../../../../protocol/schema/62-broker-registration.ts';
+import { brokerHeartbeatRequest, brokerHeartbeatResponse } from '../../../../protocol/schema/63-broker-heartbeat.ts';
+import {
+  allocateProducerIdsRequest,
+  allocateProducerIdsResponse,
+} from '../../../../protocol/schema/67-allocate-producer-ids.ts';
+import {
+  controllerRegistrationRequest,
+  controllerRegistrationResponse,
+} from '../../../../protocol/schema/70-controller-registration.ts';
+import {
+  assignReplicasToDirsRequest,
+  assignReplicasToDirsResponse,
+} from '../../../../protocol/schema/73-assign-replicas-to-dirs.ts';
+import type { Decoded, Encodable, Message } from '../../../../protocol/schema/table.ts';
+import type { Api } from '../../../client/broker-connection.ts';
+import { CloseConnection } from '../../handlers/handler.ts';
+import type { RequestContext } from '../../handlers/request-context.ts';
+import type { AlteredTopic, PartitionAlterations } from '../../metadata/control/alter-partition.ts';
+import type {
+  AssignedReplica,
+  AssignReplicasRequest,
+  BrokerHeartbeatRequest,
+  BrokerRegistrationRequest,
+  ControllerRegistrationRequest,
+  CreatableTopic,
+  ProducerIdBlock,
+} from '../../metadata/controller-requests.ts';
+import { METADATA_TOPIC } from '../../raft/raft-log.ts';
+import { ENVELOPE, envelopeOf } from '../peers/user-link.ts';
+import { ActiveController, type ActiveControllerOptions } from './active-controller.ts';
+
+export interface ControllerChannelOptions extends ActiveControllerOptions {
+  /** `broker.session.timeout.ms`. An older heartbeat is useless. */
+  readonly sessionTimeoutMs: number;
+  /** Resolves when this broker has applied the metadata up to this offset. */
+  readonly applied: (metadataOffset: number) => Promise<void>;
+}
+
+/** The facts about the client that the controller needs. */
+type ForwardedContext = Pick<RequestContext, 'apiVersion' | 'correlationId' | 'clientId' | 'clientHost' | 'principal'>;
+
+/**
+ * Kafka's brokers use the same time. It is less than `default.api.timeout.ms` of the clients that wait for the answer.
+ */
+const REQUEST_TIMEOUT_MS = 60_000;
+
+const CREATE_TOPICS = [createTopicsRequest, createTopicsResponse] as const;
+const DESCRIBE_QUORUM = [describeQuorumRequest, describeQuorumResponse] as const;
+const ALTER_PARTITION = [alterPartitionRequest, alterPartitionResponse] as const;
+const BROKER_REGISTRATION = [brokerRegistrationRequest, brokerRegistrationResponse] as const;
+const BROKER_HEARTBEAT = [brokerHeartbeatRequest, brokerHeartbeatResponse] as const;
+const CONTROLLER_REGISTRATION = [controllerRegistrationRequest, controllerRegistrationResponse] as const;
+const ALLOCATE_PRODUCER_IDS = [allocateProducerIdsRequest, allocateProducerIdsResponse] as const;
+const ASSIGN_REPLICAS_TO_DIRS = [assignReplicasToDirsRequest, assignReplicasToDirsResponse] as const;
+
+/** Separate connections, because responses come in order. `own` is for the broker's other requests. */
+type ConnectionName = 'heartbeats' | 'own' | 'forwarded';
+
+export class ControllerChannel {
+  readonly #options: ControllerChannelOptions;
+  readonly #controller: ActiveController;
+
+  constructor(options: ControllerChannelOptions) {
+    this.#options = options;
+    this.#controller = new ActiveController(options);
+  }
+
+  /**
+   * Sends a client's request to the controller, with the client's principal and address. When it resolves, the changes
+   * can be used on this broker.
+   */
+  async forward<Req extends Message, Res extends Message>(
+    api: { readonly request: Req; readonly response: Res },
+    request: Encodable<Req>,
+    context: ForwardedContext,
+  ): Promise<Decoded<Res>> {
+    const envelope = envelopeOf(api.request, request, context);
+    const answer = await this.#controller.send('forwarded', ENVELOPE, envelope, REQUEST_TIMEOUT_MS);
+    if (answer.errorCode === ErrorCode.UNSUPPORTED_VERSION) {
+      // When the client connects again, it requests the supported versions again.
+      throw new CloseConnection(`the active controller does not serve ${api.request.name} ${context.apiVersion}`);
+    }
+    if (answer.errorCode !== ErrorCode.NONE || answer.responseData === null) {
+      // Errors of the envelope itself concern the brokers. The client would misunderstand them.
+      const cause = new KafkaError(errorName(answer.errorCode), 'the controller refused the envelope');
+      throw new KafkaError('UNKNOWN_SERVER_ERROR', `${api.request.name} could not be forwarded`, { cause });
+    }
+    await this.#options.applied(answer.metadataOffset);
+    return decodeResponse(api.response, context.apiVersion, answer.responseData);
+  }
+
+  async registerBroker({
+    endpoints,
+    directories,
+    ...registration
+  }: BrokerRegistrationRequest): Promise<{ readonly brokerEpoch: number }> {
+    const request = { ...registration, listeners: endpoints, logDirs: directories };
+    return this.#ask('heartbeats', BROKER_REGISTRATION, request, this.#options.sessionTimeoutMs);
+  }
+
+  brokerHeartbeat({ cordonedDirectories, ...heartbeat }: BrokerHeartbeatRequest) {
+    const request = { ...heartbeat, cordonedLogDirs: cordonedDirectories };
+    return this.#ask('heartbeats', BROKER_HEARTBEAT, request, this.#options.sessionTimeoutMs);
+  }
+
+  async registerController({ endPoints, ...registration }: ControllerRegistrationRequest): Promise<void> {
+    const request = { ...registration, listeners: endPoints };
+    await this.#ask('own', CONTROLLER_REGISTRATION, request, REQUEST_TIMEOUT_MS);
+  }
+
+  /** Repeated until a controller answers. Errors of single partitions are in the result. */
+  async alterPartitions({ topics, ...broker }: PartitionAlterations): Promise<AlteredTopic[]> {
+    const request = {
+      ...broker,
+      topics: topics.map(({ topicId, partitions }) => ({
+        topicId,
+        partitions: partitions.map(({ newIsr, ...partition }) => ({ ...partition, newIsrWithEpochs: newIsr })),
+      })),
+    };
+    const answer = await this.#ask('own', ALTER_PARTITION, request, Number.POSITIVE_INFINITY);
+    return answer.topics.map(({ topicId, partitions: altered }) => ({
+      topicId,
+      partitions: altered.map(({ partitionIndex, errorCode, leaderId: leader, ...partition }) => {
+        const error = errorName(errorCode);
+        return { partitionIndex, error, partition: error === 'NONE' ? { leader, ...partition } : null };
+      }),
+    }));
+  }
+
+  /** Answers are in the order of `assignments`. */
+  async assignReplicasToDirs({ assignments, ...broker }: AssignReplicasRequest): Promise<AssignedReplica[]> {
+    const directories = assignments.map(({ directoryId, topicId, partition }) => ({
+      id: directoryId,
+      topics: [{ topicId, partitions: [{ partitionIndex: partition }] }],
+    }));
+    const answer = await this.#ask('own', ASSIGN_REPLICAS_TO_DIRS, { ...broker, directories }, REQUEST_TIMEOUT_MS);
+    const errors = new Map<string, number>();
+    for (const { id, topics } of answer.directories) {
+      for (const { topicId, partitions } of topics) {
+        for (const { partitionIndex, errorCode } of partitions)
+          errors.set(`${id} ${topicId} ${partitionIndex}`, errorCode);
+      }
+    }
+    return assignments.map((assignment) => {
+      const { directoryId, topicId, partition } = assignment;
+      const errorCode = errors.get(`${directoryId} ${topicId} ${partition}`) ?? ErrorCode.UNKNOWN_SERVER_ERROR;
+      const what = `the log dir of partition ${partition} of the topic ${topicId}`;
+      return { ...assignment, error: refusal(errorCode, `the controller refused ${what}`) };
+    });
+  }
+
+  async allocateProducerIds(brokerId: number, brokerEpoch: number): Promise<ProducerIdBlock> {
+    const request = { brokerId, brokerEpoch };
+    const answer = await this.#ask('own', ALLOCATE_PRODUCER_IDS, request, REQUEST_TIMEOUT_MS);
+    return { first: answer.producerIdStart, count: answer.producerIdLen };
+  }
+
+  /** Creates a topic that a client used before it existed. Resolves with the error, or null. */
+  async createTopic(topic: CreatableTopic): Promise<KafkaError | null> {
+    const isRefused = ({ topics }: Decoded<typeof createTopicsResponse>): boolean =>
+      topics.some(({ errorCode }) => errorCode === ErrorCode.NOT_CONTROLLER);
+    const request = { topics: [topic], timeoutMs: REQUEST_TIMEOUT_MS, validateOnly: false };
+    const { topics } = await this.#controller.send('own', CREATE_TOPICS, request, REQUEST_TIMEOUT_MS, isRefused);
+    const [created] = topics;
+    if (created === undefined)
+      return new KafkaError('UNKNOWN_SERVER_ERROR', 'the response of the controller has no result for this resource');
+    return refusal(created.errorCode, created.errorMessage ?? errorName(created.errorCode));
+  }
+
+  /** The high watermark of the metadata log at the active controller. */
+  async committedOffset(): Promise<number> {
+    const request = { topics: [{ topicName: METADATA_TOPIC, partitions: [{ partitionIndex: 0 }] }] };
+    const { topics } = await this.#ask('own', DESCRIBE_QUORUM, request, REQUEST_TIMEOUT_MS);
+    const partition = topics[0]?.partitions[0];
+    if (partition?.errorCode === ErrorCode.NONE && partition.highWatermark >= 0) return partition.highWatermark;
+    throw new KafkaError('NOT_CONTROLLER', 'the controller does not know the end of the metadata now');
+  }
+
+  /** Must be called when `activeController` returns another node. The id is −1 if there is none now. */
+  controllerChanged(controllerId: number): void {
+    this.#controller.changed(controllerId);
+  }
+
+  /** Rejects pending requests. */
+  close(): void {
+    this.#controller.close();
+  }
+
+  /** Rejects if the whole request is refused. */
+  async #ask<Req extends Message, Res extends Message>(
+    connection: ConnectionName,
+    api: Api<Req, Res>,
+    body: Encodable<Req>,
+    timeoutMs: number,
+  ): Promise<Decoded<Res>> {
+    const answer = await this.#controller.send(connection, api, body, timeoutMs);
+    const errorCode = 'errorCode' in answer && typeof answer.errorCode === 'number' ? answer.errorCode : ErrorCode.NONE;
+    const refused = refusal(errorCode, `the controller refused ${api[0].name}: ${errorName(errorCode)}`);
+    if (refused !== null) throw refused;
+    return answer;
+  }
+}
+
+function refusal(errorCode: number, message: string): KafkaError | null {
+  return errorCode === ErrorCode.NONE ? null : new KafkaError(errorName(errorCode), message);
+}

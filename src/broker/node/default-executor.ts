@@ -1,0 +1,41 @@
+import type { Clock } from '../../common/platform/clock.ts';
+import { packageFile } from '../../common/platform/files/package-file.ts';
+import type { Logger } from '../../common/platform/logging/logger.ts';
+import { type Executor, InlineExecutor, type Job, type RunOptions } from '../../common/platform/workers/executor.ts';
+import { WorkerExecutor } from '../../common/platform/workers/worker-executor.ts';
+import { jobErrors } from '../log/jobs.ts';
+
+/** Built from `src/worker.ts`. */
+const WORKER_FILE = 'dist/samsa-worker.js';
+
+/** Uses worker threads, or the event loop if the worker's file is not installed. Decides at the first job. */
+export class DefaultExecutor implements Executor {
+  readonly #clock: Clock;
+  readonly #logger: Logger;
+  #chosen: Executor | undefined;
+
+  constructor(clock: Clock, logger: Logger) {
+    this.#clock = clock;
+    this.#logger = logger;
+  }
+
+  run<Input, Output>(job: Job<Input, Output>, input: Input, options?: RunOptions): Promise<Output> {
+    this.#chosen ??= this.#choose();
+    return this.#chosen.run(job, input, options);
+  }
+
+  async close(): Promise<void> {
+    this.#chosen ??= new InlineExecutor({ clock: this.#clock });
+    await this.#chosen.close();
+  }
+
+  #choose(): Executor {
+    const file = packageFile(WORKER_FILE);
+    if (file !== undefined) return new WorkerExecutor({ file, errors: jobErrors });
+    this.#logger.warn(
+      { file: WORKER_FILE },
+      'samsa-worker.js is missing, so compaction and work on compressed batches run on the event loop and slow down requests; install the whole package, or build it',
+    );
+    return new InlineExecutor({ clock: this.#clock });
+  }
+}

@@ -1,0 +1,114 @@
+/**
+ * The first start of a node, whose directories are empty. It founds a cluster alone only if the configuration names no
+ * other controller. Several controllers found one together, if all of them are new. Any other node joins the cluster of
+ * its controllers, so that there is never a second one (ADR 0035).
+ */
+import { createHash } from 'node:crypto';
+import { ConfigError } from '../../common/config/config-error.ts';
+import { hostAndPort } from '../../common/net/address.ts';
+import type { Network } from '../../common/platform/network/network.ts';
+import { randomUuid } from '../../common/platform/random.ts';
+import type { BrokerConfig } from '../config/broker-config.ts';
+import { doubtAboutAlone, whyNotAlone } from '../config/lonely-node.ts';
+import type { ControllerAddress, StaticVoter } from '../config/quorum-config.ts';
+import type { FirstStart, NewDirectory } from '../metadata/directories/data-directories.ts';
+import { CONTROLLERS, DESCRIBE_CLUSTER, type FoundingPorts, foundOrJoin, RETRY_MS } from './cluster-bootstrap.ts';
+
+export interface FirstStartPorts extends FoundingPorts {
+  readonly network: Network;
+}
+
+/** @param own the addresses of this node's controller */
+export async function firstStart(
+  directory: NewDirectory,
+  config: BrokerConfig,
+  own: readonly ControllerAddress[],
+  ports: FirstStartPorts,
+): Promise<FirstStart> {
+  const { nodeId, roles, quorumVoters, quorumBootstrapServers: list } = config;
+  const clusterId = directory.clusterId ?? config.clusterId;
+  const isStatic = quorumVoters.length > 0;
+  const others = isStatic
+    ? quorumVoters.filter((voter) => voter.nodeId !== nodeId)
+    : await otherControllers(config, own, ports.network);
+  if (roles.controller && others.length === 0) {
+    const reason = directory.hasData ? undefined : whyNotAlone(config);
+    if (reason !== undefined) throw new ConfigError(reason);
+    const doubt = doubtAboutAlone(config);
+    if (doubt !== undefined) ports.logger.warn({}, doubt);
+    return { voters: 'self', clusterId: clusterId ?? randomUuid(ports.random) };
+  }
+  if (roles.controller && !isStatic && !directory.hasData) {
+    const node = {
+      clusterId,
+      list,
+      own: list.filter((each) => !others.includes(each)),
+      key: { id: nodeId, directoryId: await directory.keepId() },
+      listenerName: config.controllerListenerNames[0] ?? '',
+    };
+    return foundOrJoin(node, ports);
+  }
+  if (clusterId !== null) return { voters: null, clusterId };
+  const isFounder = isStatic && roles.controller;
+  return { voters: null, clusterId: isFounder ? clusterIdOf(quorumVoters) : await askForId(others, ports) };
+}
+
+/**
+ * `controller.quorum.bootstrap.servers` without this node's `own` addresses. If the list has one of them as it is, all others
+ * are other nodes, even those on this machine. Otherwise it may have another name of this machine.
+ */
+export async function otherControllers(
+  { quorumBootstrapServers }: Pick<BrokerConfig, 'quorumBootstrapServers'>,
+  own: readonly ControllerAddress[],
+  network: Pick<Network, 'isOwnHost'>,
+): Promise<ControllerAddress[]> {
+  const isNamed = ({ host, port }: ControllerAddress) => own.some((each) => each.host === host && each.port === port);
+  if (quorumBootstrapServers.some(isNamed)) return quorumBootstrapServers.filter((server) => !isNamed(server));
+  const isOwn = await Promise.all(
+    quorumBootstrapServers.map(
+      async ({ host, port }) => own.some((each) => each.port === port) && (await network.isOwnHost(host)),
+    ),
+  );
+  return quorumBootstrapServers.filter((_, at) => !isOwn[at]);
+}
+
+/** The same id on every node with these static voters, which cannot ask each other while all of them are new. */
+export function clusterIdOf(voters: readonly StaticVoter[]): string {
+  const entries = voters.map(({ nodeId, host, port }) => `${nodeId}@${hostAndPort(host, port)}`);
+  let digest = Buffer.from(entries.sort().join());
+  return randomUuid({
+    bytes(size) {
+      digest = createHash('sha256').update(digest).digest();
+      return Buffer.from(digest.subarray(0, size));
+    },
+  });
+}
+
+/** Asks the controllers until one of them answers. */
+async function askForId(
+  controllers: readonly ControllerAddress[],
+  { clock, logger, signal, connect }: FirstStartPorts,
+): Promise<string> {
+  const names = controllers.map(({ host, port }) => hostAndPort(host, port)).join(', ');
+  logger.info({}, `this node is new and joins the cluster of the controllers at ${names}`);
+  for (let round = 0; ; round++) {
+    for (const address of controllers) {
+      try {
+        const link = await connect(address);
+        try {
+          const { clusterId } = await link.send(DESCRIBE_CLUSTER, { endpointType: CONTROLLERS });
+          if (clusterId !== '') return clusterId;
+        } finally {
+          link.close();
+        }
+      } catch (err) {
+        // Most clusters are started all at once, so the first attempts may fail.
+        const level = round === 1 ? 'warn' : 'debug';
+        const name = hostAndPort(address.host, address.port);
+        logger[level]({ err }, `the controller at ${name} does not answer yet; this node waits for its cluster`);
+      }
+    }
+    await new Promise<void>((resolve) => void clock.after(RETRY_MS, resolve));
+    signal.throwIfAborted();
+  }
+}

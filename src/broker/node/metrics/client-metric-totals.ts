@@ -1,0 +1,50 @@
+/**
+ * Adds up pushed client metrics: the latest value of gauges, and totals of counters, of which clients push only the
+ * increase.
+ */
+import { FairPool } from '../../../common/collections/fair-pool.ts';
+import type { Measured } from './otlp-metrics.ts';
+
+/** The current value of a metric of a client instance. */
+export interface ClientSample {
+  readonly clientInstanceId: string;
+  readonly name: string;
+  readonly kind: Measured['kind'];
+  readonly attributes: ReadonlyMap<string, string>;
+  readonly value: number;
+}
+
+/** Series beyond a client's share are ignored, since any client could create any number. */
+const MOST_SERIES = 100_000;
+const MAX_SERIES_BYTES = 128 * 1024 * 1024;
+
+export class ClientMetricTotals {
+  readonly #byInstance = new Map<string, Map<string, ClientSample>>();
+  readonly #memory = new FairPool(MAX_SERIES_BYTES);
+
+  add(clientInstanceId: string, owner: string, measured: readonly Measured[]): void {
+    const ofInstance = this.#byInstance.get(clientInstanceId) ?? new Map<string, ClientSample>();
+    this.#byInstance.set(clientInstanceId, ofInstance);
+    for (const { name, kind, isDelta, attributes, value } of measured) {
+      const key = JSON.stringify([name, ...[...attributes].sort()]);
+      const before = ofInstance.get(key);
+      if (before === undefined && !this.#memory.tryTake(owner, bytesOf(key))) continue;
+      const total = isDelta ? (before?.value ?? 0) + value : value;
+      ofInstance.set(key, { clientInstanceId, name, kind, attributes, value: total });
+    }
+  }
+
+  forget(clientInstanceId: string, owner: string): void {
+    for (const key of this.#byInstance.get(clientInstanceId)?.keys() ?? []) this.#memory.release(owner, bytesOf(key));
+    this.#byInstance.delete(clientInstanceId);
+  }
+
+  *samples(): Generator<ClientSample> {
+    for (const ofInstance of this.#byInstance.values()) yield* ofInstance.values();
+  }
+}
+
+/** A series has its name and attributes twice: in its key and in its sample. The minimum limits their number. */
+function bytesOf(key: string): number {
+  return Math.max(4 * key.length, Math.ceil(MAX_SERIES_BYTES / MOST_SERIES));
+}

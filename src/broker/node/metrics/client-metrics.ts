@@ -1,0 +1,325 @@
+/**
+ * Receives client metrics (KIP-714), as Kafka's `ClientMetricsManager`. Tells each client instance which metrics to
+ * push and how often, based on matching subscriptions, and enforces it. Keeps the last push of each instance
+ * (decompressed OTLP) until its connection closes or it is silent for too long. Pushes are decoded and added up from
+ * the first call of `samples()` on.
+ */
+
+import { KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
+import { compressionType, decompress } from '../../../../protocol/records/compression.ts';
+import { crc32c } from '../../../../protocol/records/crc32c.ts';
+import { ZERO_UUID } from '../../../../protocol/wire/uuid-text.ts';
+import { FairPool } from '../../../common/collections/fair-pool.ts';
+import { keptCopy } from '../../../common/collections/kept-copy.ts';
+import type { Clock } from '../../../common/platform/clock.ts';
+import type { Logger } from '../../../common/platform/logging/logger.ts';
+import { type Random, randomUuid } from '../../../common/platform/random.ts';
+import { type ClientMetricsSubscription, clientMetricsSubscription } from '../../config/client-metrics-config.ts';
+import { PatternError } from '../../config/pattern-matcher.ts';
+import type { ClientDescription, InstanceSubscription, Push } from '../../handlers/context.ts';
+import {
+  ConfigResource,
+  type Configs,
+  configResource,
+  DirectoryId,
+  type MetadataImage,
+} from '../../metadata/image/image.ts';
+import { ClientMetricTotals, type ClientSample } from './client-metric-totals.ts';
+import type { decodeMetrics } from './otlp-metrics.ts';
+
+/** Kafka's limits and defaults. */
+const MOST_INSTANCES = 16_384;
+const DEFAULT_INTERVAL_MS = 300_000;
+/** An instance is forgotten after this many intervals without a request, but not before the shortest silence. */
+const SILENT_INTERVALS = 3;
+const SHORTEST_SILENCE_MS = 60_000;
+/** The maximum growth of a push by decompression, and the total size of stored pushes. */
+const MOST_EXPANSION = 16;
+const MOST_KEPT_BYTES = 64 * 1024 * 1024;
+const LAST_COMPRESSION_TYPE = 4;
+
+interface Instance extends InstanceSubscription {
+  /** Whose share of the instances, stored pushes and series it uses. */
+  readonly owner: string;
+  readonly madeFor: ReadonlyMap<string, ClientMetricsSubscription>;
+  lastGetMs: number;
+  lastPushMs: number;
+  lastError: 'UNKNOWN_SUBSCRIPTION_ID' | 'UNSUPPORTED_COMPRESSION_TYPE' | null;
+  isTerminating: boolean;
+  last: Buffer | null;
+  /** The time of its last request. */
+  heardMs: number;
+  /** Stops watching its connection. */
+  readonly disregard: () => void;
+}
+
+export interface ClientMetricsOptions {
+  readonly image: () => MetadataImage;
+  /** `telemetry.max.bytes` */
+  readonly maxBytes: number;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly logger: Logger;
+}
+
+export class ClientMetrics {
+  readonly maxBytes: number;
+  readonly #options: ClientMetricsOptions;
+  #configs: MetadataImage['configsByResource'] | undefined;
+  /** The subscriptions' configs as text, to detect changes. */
+  #described = '[]';
+  #subscriptions: ReadonlyMap<string, ClientMetricsSubscription> = new Map();
+  /** Subscriptions whose failure was logged. Apache Kafka may have stored patterns that cannot be run here. */
+  readonly #reported = new WeakSet<ClientMetricsSubscription>();
+  /** The least recently heard of first. */
+  readonly #instances = new Map<string, Instance>();
+  readonly #slots = new FairPool(MOST_INSTANCES);
+  readonly #keptBytes = new FairPool(MOST_KEPT_BYTES);
+  readonly #totals = new ClientMetricTotals();
+  #decode: typeof decodeMetrics | undefined;
+
+  constructor(options: ClientMetricsOptions) {
+    this.#options = options;
+    this.maxBytes = options.maxBytes;
+  }
+
+  /** Whether there is any subscription. Only then ApiVersions offers the two APIs. */
+  get isConfigured(): boolean {
+    return this.#current().size > 0;
+  }
+
+  /**
+   * The current value of every metric of all known client instances. Counters begin with the last push before the first
+   * call.
+   */
+  async samples(): Promise<Iterable<ClientSample>> {
+    if (this.#decode === undefined) {
+      const { decodeMetrics } = await import('./otlp-metrics.ts');
+      this.#begin(decodeMetrics);
+    }
+    return this.#totals.samples();
+  }
+
+  #begin(decode: typeof decodeMetrics): void {
+    if (this.#decode !== undefined) return;
+    this.#decode = decode;
+    for (const [id, metrics] of this.latest()) {
+      try {
+        this.#totals.add(id, this.#instances.get(id)!.owner, decode(metrics));
+      } catch {
+        // The push was not decoded when it arrived, so its client was not informed. Its next one will be refused.
+      }
+    }
+  }
+
+  /** The last push of each known client instance by id: OTLP `MetricsData`. */
+  *latest(): Generator<[clientInstanceId: string, metrics: Buffer]> {
+    for (const [id, { last }] of this.#instances) if (last !== null) yield [id, last];
+  }
+
+  /** Throws THROTTLING_QUOTA_EXCEEDED if the client asks again too early, or has too many instances. */
+  async subscribe(askedId: string, client: ClientDescription): Promise<InstanceSubscription> {
+    const id = askedId === ZERO_UUID ? randomUuid(this.#options.random) : askedId;
+    const instance = await this.#instance(id, client);
+    const nowMs = this.#options.clock.monotonic();
+    const isDue = nowMs - Math.max(instance.lastGetMs, instance.lastPushMs) >= instance.pushIntervalMs;
+    if (!isDue && instance.lastError === null) throw throttled(id);
+    instance.lastGetMs = nowMs;
+    instance.lastError = null;
+    return instance;
+  }
+
+  /** Throws the `KafkaError` that refuses the push. */
+  async push(push: Push, client: ClientDescription): Promise<void> {
+    const { clientInstanceId: id, terminating } = push;
+    if (Object.values<string>(DirectoryId).includes(id)) {
+      throw new KafkaError('INVALID_REQUEST', `Invalid request from the client [${id}], invalid client instance id`);
+    }
+    const instance = await this.#instance(id, client);
+    this.#check(push, instance);
+    instance.isTerminating = terminating;
+    instance.lastError = null;
+    // Its connection may have closed meanwhile. Nothing would release the memory then.
+    if (push.metrics.length === 0 || this.#instances.get(id) !== instance) return;
+    try {
+      const maxBytes = this.maxBytes * MOST_EXPANSION;
+      const metrics = decompress(compressionType(push.compressionType), push.metrics, { maxBytes });
+      if (this.#decode !== undefined) this.#totals.add(id, instance.owner, this.#decode(metrics));
+      this.#keep(instance, metrics);
+    } catch (cause) {
+      const { message } = toKafkaError(cause);
+      throw new KafkaError('INVALID_RECORD', `metrics of client ${id} cannot be read: ${message}`, { cause });
+    }
+  }
+
+  #check({ terminating, subscriptionId, compressionType: code, metrics }: Push, instance: Instance): void {
+    const { clientInstanceId: id } = instance;
+    if (instance.isTerminating) {
+      throw new KafkaError(
+        'INVALID_REQUEST',
+        `Client [${id}] sent the previous request with state terminating to TRUE, can not accept any requests after that`,
+      );
+    }
+    const nowMs = this.#options.clock.monotonic();
+    // The first push after a subscription request has a random delay, so its interval is not checked.
+    const isDue = instance.lastGetMs > instance.lastPushMs || nowMs - instance.lastPushMs >= instance.pushIntervalMs;
+    if (isDue) instance.lastPushMs = nowMs;
+    else if (!terminating) throw throttled(id);
+    if (subscriptionId !== instance.subscriptionId) {
+      instance.lastError = 'UNKNOWN_SUBSCRIPTION_ID';
+      throw new KafkaError('UNKNOWN_SUBSCRIPTION_ID', `Unknown client subscription id for the client [${id}]`);
+    }
+    if (code < 0 || code > LAST_COMPRESSION_TYPE) {
+      instance.lastError = 'UNSUPPORTED_COMPRESSION_TYPE';
+      throw new KafkaError(
+        'UNSUPPORTED_COMPRESSION_TYPE',
+        `Unknown compression type [${code}] is received in telemetry request from [${id}]`,
+      );
+    }
+    if (metrics.length > this.maxBytes) {
+      throw new KafkaError(
+        'TELEMETRY_TOO_LARGE',
+        `Telemetry request from [${id}] is larger than the maximum allowed size [${this.maxBytes}]`,
+      );
+    }
+  }
+
+  #keep(instance: Instance, metrics: Buffer): void {
+    this.#keptBytes.release(instance.owner, instance.last?.length ?? 0);
+    // Copied: uncompressed metrics are part of the request's buffer, which would stay in memory.
+    instance.last = this.#keptBytes.tryTake(instance.owner, metrics.length) ? keptCopy(metrics) : null;
+  }
+
+  /**
+   * The instance for the current subscriptions. Creates a new one if it is unknown or the subscriptions have changed.
+   */
+  async #instance(id: string, client: ClientDescription): Promise<Instance> {
+    const subscriptions = this.#current();
+    const isCurrent = this.#instances.get(id)?.madeFor === subscriptions;
+    const matching = isCurrent ? [] : await this.#matching(subscriptions, id, client);
+    const nowMs = this.#options.clock.monotonic();
+    for (const [oldest, { heardMs, pushIntervalMs }] of this.#instances) {
+      if (oldest === id) continue;
+      if (nowMs - heardMs < Math.max(pushIntervalMs * SILENT_INTERVALS, SHORTEST_SILENCE_MS)) break;
+      this.#forget(oldest);
+    }
+    const known = this.#instances.get(id);
+    if (known === undefined && !this.#slots.tryTake(client.poolClient)) {
+      const message = `this client has used up its share of the broker's ${MOST_INSTANCES} telemetry instances`;
+      throw new KafkaError('THROTTLING_QUOTA_EXCEEDED', message);
+    }
+    this.#instances.delete(id);
+    const disregard = known?.disregard ?? client.onDisconnect(() => this.#forget(id));
+    const instance =
+      known?.madeFor === subscriptions ? known : made(id, client.poolClient, matching, subscriptions, known, disregard);
+    instance.heardMs = nowMs;
+    this.#instances.set(id, instance);
+    return instance;
+  }
+
+  async #matching(subscriptions: Instance['madeFor'], id: string, client: ClientDescription) {
+    const matching: ClientMetricsSubscription[] = [];
+    for (const [name, subscription] of subscriptions) {
+      try {
+        if (await isMatch(subscription, id, client)) matching.push(subscription);
+      } catch (err) {
+        if (!(err instanceof PatternError)) throw err;
+        if (err.code === 'BUSY') throw throttled(id);
+        if (this.#reported.has(subscription)) continue;
+        this.#reported.add(subscription);
+        this.#options.logger.error(
+          { err },
+          `a pattern of the client metrics subscription ${name} failed, so it does not match`,
+        );
+      }
+    }
+    return matching;
+  }
+
+  /** Forgets all clients. */
+  reset(): void {
+    for (const id of [...this.#instances.keys()]) this.#forget(id);
+  }
+
+  #forget(id: string): void {
+    const instance = this.#instances.get(id);
+    if (instance === undefined) return;
+    this.#slots.release(instance.owner);
+    this.#keptBytes.release(instance.owner, instance.last?.length ?? 0);
+    this.#instances.delete(id);
+    this.#totals.forget(id, instance.owner);
+    instance.disregard();
+  }
+
+  #current(): ReadonlyMap<string, ClientMetricsSubscription> {
+    const { configsByResource } = this.#options.image();
+    if (configsByResource === this.#configs) return this.#subscriptions;
+    this.#configs = configsByResource;
+    const configured = Array.from(configsByResource, ([key, configs]) => ({ ...configResource(key), configs })).filter(
+      ({ type }) => type === ConfigResource.CLIENT_METRICS,
+    );
+    // Changes of other configs do not affect the instances.
+    const described = JSON.stringify(configured.map(({ name, configs }) => [name, ...configs]));
+    if (described === this.#described) return this.#subscriptions;
+    this.#described = described;
+    this.#subscriptions = new Map(configured.flatMap(({ name, configs }) => this.#usable(name, configs)));
+    return this.#subscriptions;
+  }
+
+  #usable(name: string, configs: Configs): [string, ClientMetricsSubscription][] {
+    try {
+      return [[name, clientMetricsSubscription(configs)]];
+    } catch (err) {
+      this.#options.logger.error({ err }, `the client metrics subscription ${name} is invalid and was ignored`);
+      return [];
+    }
+  }
+}
+
+function made(
+  id: string,
+  owner: string,
+  matching: readonly ClientMetricsSubscription[],
+  subscriptions: ReadonlyMap<string, ClientMetricsSubscription>,
+  before: Instance | undefined,
+  disregard: () => void,
+): Instance {
+  const metrics = new Set<string>();
+  let pushIntervalMs = DEFAULT_INTERVAL_MS;
+  for (const subscription of matching) {
+    for (const prefix of subscription.metrics) metrics.add(prefix);
+    pushIntervalMs = Math.min(pushIntervalMs, subscription.intervalMs);
+  }
+  // In the protocol `*` means all metrics; internally it is an empty prefix.
+  const requested = metrics.has('') ? ['*'] : [...metrics].sort();
+  return {
+    clientInstanceId: id,
+    subscriptionId: crc32c(Buffer.from(JSON.stringify([id, requested, pushIntervalMs]))) | 0,
+    pushIntervalMs,
+    metrics: requested,
+    owner: before?.owner ?? owner,
+    madeFor: subscriptions,
+    lastGetMs: Number.NEGATIVE_INFINITY,
+    lastPushMs: Number.NEGATIVE_INFINITY,
+    lastError: null,
+    isTerminating: false,
+    last: before?.last ?? null,
+    heardMs: Number.NEGATIVE_INFINITY,
+    disregard,
+  };
+}
+
+async function isMatch({ match }: ClientMetricsSubscription, id: string, client: ClientDescription): Promise<boolean> {
+  for (const [selector, pattern] of match) {
+    const matching = await client.match(pattern, [selector === 'client_instance_id' ? id : client[selector]]);
+    if (matching.length === 0) return false;
+  }
+  return true;
+}
+
+function throttled(id: string): KafkaError {
+  return new KafkaError(
+    'THROTTLING_QUOTA_EXCEEDED',
+    `Request from the client [${id}] arrived before the next push interval time`,
+  );
+}

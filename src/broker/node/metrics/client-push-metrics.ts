@@ -1,0 +1,52 @@
+/** Converts pushed client metrics (KIP-714) to metric families. */
+
+import type { Slices } from '../../../common/async/scheduler.ts';
+import type { ClientSample } from './client-metric-totals.ts';
+import type { MetricFamily, Sample } from './metric-family.ts';
+import type { ObservedParts } from './observed-parts.ts';
+
+const PREFIX = 'kafka_client_';
+/** The prefix of all names in Kafka's clients. */
+const KAFKA = 'org.apache.kafka.';
+const INSTANCE = 'client_instance_id';
+
+export async function clientPushMetrics({ clientMetrics, slices }: Pick<ObservedParts, 'clientMetrics' | 'slices'>) {
+  return clientFamilies(await clientMetrics.samples(), slices);
+}
+
+/**
+ * For example, `org.apache.kafka.producer.connection.creation.total` becomes
+ * `kafka_client_producer_connection_creation_total`, with the client's id and attributes as labels. Clients choose the
+ * names. Names that become equal form one family with the first one's type, and duplicate series are left out, because
+ * Prometheus would refuse the whole scrape.
+ */
+export async function clientFamilies(samples: Iterable<ClientSample>, slices: Slices): Promise<MetricFamily[]> {
+  const families = new Map<string, MetricFamily & { readonly samples: Sample[]; readonly seen: Set<string> }>();
+  for (const { clientInstanceId, name, kind, attributes, value } of samples) {
+    if (slices.isOver) await slices.pause();
+    const familyName = PREFIX + sanitized(name.startsWith(KAFKA) ? name.slice(KAFKA.length) : name);
+    let family = families.get(familyName);
+    if (family === undefined) {
+      const help = `${name}, as clients pushed it`;
+      family = { name: familyName, help, type: kind, samples: [], seen: new Set() };
+      families.set(familyName, family);
+    }
+    const labels: Record<string, string> = {};
+    for (const [key, text] of attributes) labels[labelName(key)] = text;
+    labels[INSTANCE] = clientInstanceId;
+    const series = JSON.stringify(Object.entries(labels).sort());
+    if (family.seen.has(series)) continue;
+    family.seen.add(series);
+    family.samples.push({ value, labels });
+  }
+  return [...families.values()].map(({ seen: _, ...family }) => family);
+}
+
+function sanitized(name: string): string {
+  return name.replaceAll(/[^A-Za-z0-9_]/g, '_');
+}
+
+/** Labels cannot begin with a digit, and two underscores are reserved by Prometheus. */
+function labelName(key: string): string {
+  return sanitized(key).replace(/^(?:_+|(?=\d)|$)/, 'a_');
+}

@@ -1,0 +1,101 @@
+/**
+ * Detects event loop stalls, and reports only causes that it has measured. A request is named if its own turn took long and
+ * the process was on a CPU meanwhile. A turn is what a connection or a slice of long work runs, with all its microtasks.
+ */
+import type { Clock, Timer } from '../../../common/platform/clock.ts';
+import type { Logger } from '../../../common/platform/logging/logger.ts';
+import { RepeatedWarnings } from '../../../common/platform/logging/repeated-warnings.ts';
+import { afterMicrotasks } from '../../../common/platform/microtasks.ts';
+import { cpuTimeMs } from '../../../common/platform/process-watch.ts';
+import type { LatestRequest, RequestStats } from './request-stats.ts';
+
+/** Warns about longer times. Kafka's clients notice them as latency. */
+const LONG_MS = 100;
+const CHECK_INTERVAL_MS = 20;
+
+/** How often and how long the event loop was held by an API. */
+export interface LoopHolds {
+  count: number;
+  totalMs: number;
+}
+
+type Stats = Pick<RequestStats, 'latest' | 'starts'>;
+
+export class LoopWatch {
+  /** By the API's name. Empty if it was no single request. */
+  readonly holds = new Map<string, LoopHolds>();
+  readonly #clock: Clock;
+  readonly #stats: Stats;
+  readonly #logger: Logger;
+  readonly #cpuTimeMs: () => number;
+  readonly #warnings: RepeatedWarnings;
+  /** Undefined between turns. */
+  #turnStartMs: number | undefined;
+  #startsBeforeTurn = 0;
+  /** The longest turn with a request since the last check. */
+  #longestMs = 0;
+  #longestRequest: LatestRequest | undefined;
+  #timer: Timer;
+
+  constructor(clock: Clock, stats: Stats, logger: Logger, cpuTime: () => number = cpuTimeMs) {
+    this.#clock = clock;
+    this.#stats = stats;
+    this.#logger = logger;
+    this.#cpuTimeMs = cpuTime;
+    this.#warnings = new RepeatedWarnings(clock);
+    this.#timer = this.#checkLater();
+  }
+
+  close(): void {
+    this.#timer.cancel();
+  }
+
+  /** A connection is about to start requests, or long work continues. */
+  turn(nowMs: number): void {
+    if (this.#turnStartMs === undefined) afterMicrotasks(this.#onTurnsEnded);
+    else this.#endTurn(nowMs);
+    this.#turnStartMs = nowMs;
+    this.#startsBeforeTurn = this.#stats.starts;
+  }
+
+  readonly #onTurnsEnded = (): void => this.#endTurn(this.#clock.monotonic());
+
+  #endTurn(nowMs: number): void {
+    const tookMs = nowMs - (this.#turnStartMs ?? nowMs);
+    this.#turnStartMs = undefined;
+    if (tookMs < LONG_MS || tookMs <= this.#longestMs || this.#stats.starts === this.#startsBeforeTurn) return;
+    this.#longestMs = tookMs;
+    this.#longestRequest = this.#stats.latest;
+  }
+
+  #checkLater(): Timer {
+    const dueMs = this.#clock.monotonic() + CHECK_INTERVAL_MS;
+    const cpuBeforeMs = this.#cpuTimeMs();
+    return this.#clock.after(CHECK_INTERVAL_MS, () => {
+      const lateMs = this.#clock.monotonic() - dueMs;
+      if (lateMs >= LONG_MS) this.#report(Math.round(lateMs), Math.round(this.#cpuTimeMs() - cpuBeforeMs));
+      this.#longestMs = 0;
+      this.#longestRequest = undefined;
+      this.#timer = this.#checkLater();
+    });
+  }
+
+  #report(heldMs: number, cpuMs: number): void {
+    // The time off the CPU may all fall into the longest turn.
+    const offCpuMs = Math.max(0, heldMs - cpuMs);
+    const by = this.#longestMs - offCpuMs >= LONG_MS ? this.#longestRequest : undefined;
+    const holds = this.holds.get(by?.api ?? '') ?? { count: 0, totalMs: 0 };
+    this.holds.set(by?.api ?? '', holds);
+    holds.count++;
+    holds.totalMs += heldMs;
+    const isOffCpu = cpuMs < heldMs / 2;
+    let cause = `the process used ${cpuMs} ms of CPU time, not attributable to a single request`;
+    if (isOffCpu)
+      cause = `the process used only ${cpuMs} ms of CPU time; check the machine's load, CPU limits, swap and disks`;
+    if (by !== undefined) cause = `${by.api} of the client ${by.clientId} ran for ${Math.round(this.#longestMs)} ms`;
+    this.#warnings.warn(by === undefined ? `${isOffCpu}` : `${by.api} ${by.clientId} ${by.clientHost}`, (leftOut) => {
+      const message = `all clients waited ${heldMs} ms for the event loop: ${cause}`;
+      this.#logger.warn({ ...by, heldMs, cpuMs, leftOut }, message);
+    });
+  }
+}

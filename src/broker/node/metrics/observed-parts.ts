@@ -1,0 +1,58 @@
+import type { Slices } from '../../../common/async/scheduler.ts';
+import type { Clock } from '../../../common/platform/clock.ts';
+import type { BrokerConfig } from '../../config/broker-config.ts';
+import type { GroupCoordinator } from '../../coordinator/group/group-coordinator.ts';
+import type { ShareCoordinator } from '../../coordinator/share/share-coordinator.ts';
+import type { TransactionCoordinator } from '../../coordinator/transaction/transaction-coordinator.ts';
+import type { LogManager } from '../../log/directories/log-manager.ts';
+import type { MetadataNode } from '../../metadata/metadata-node.ts';
+import type { SocketServer } from '../../network/server.ts';
+import type { FetchMemory } from '../../replication/fetch-memory.ts';
+import type { FetchSessionCache } from '../../replication/fetch-session.ts';
+import type { ParkedRequests } from '../../replication/parked-requests.ts';
+import type { ReplicaManager } from '../../replication/replica-manager.ts';
+import type { Quotas } from '../../security/quotas/quotas.ts';
+import type { SharePartitions } from '../../share/share-partitions.ts';
+import type { Tier } from '../../tier/tier.ts';
+import type { CertificateExpiry } from '../certificate-expiry.ts';
+import type { LoginCounts } from '../requests/sasl-listener.ts';
+import type { VerificationStats } from '../transaction-checks.ts';
+import type { ClientMetrics } from './client-metrics.ts';
+import type { LoopHolds } from './loop-watch.ts';
+import type { RequestStats } from './request-stats.ts';
+import type { TimeHistogram } from './time-histogram.ts';
+
+/** The parts of every node that metrics read. */
+export interface ObservedNode {
+  readonly config: BrokerConfig;
+  /** For pauses while metrics are collected. */
+  readonly slices: Slices;
+  readonly stats: RequestStats;
+  /** By API. Empty if the event loop is not watched. */
+  readonly loopHolds: ReadonlyMap<string, LoopHolds>;
+  readonly sockets: Pick<SocketServer, 'connections' | 'queuedRequestBytes'>;
+  /** For listeners with SASL. */
+  readonly logins: readonly LoginCounts[];
+  readonly certificates: Pick<CertificateExpiry, 'all'>;
+  readonly quotas: Pick<Quotas, 'usage'>;
+  readonly metadata: MetadataNode;
+}
+
+/** The parts of a broker that metrics read. */
+export interface ObservedParts extends ObservedNode {
+  readonly clock: Clock;
+  readonly logs: LogManager;
+  readonly replicas: ReplicaManager;
+  readonly groups: GroupCoordinator;
+  readonly transactions: Pick<TransactionCoordinator, 'summary'>;
+  readonly shareStates: Pick<ShareCoordinator, 'summary'>;
+  readonly shareWriteTimes: TimeHistogram;
+  readonly verifications: VerificationStats;
+  readonly parked: Pick<ParkedRequests, 'sizes'>;
+  readonly shares: SharePartitions;
+  /** Null if the broker has no remote storage. */
+  readonly tier: Tier | null;
+  readonly clientMetrics: Pick<ClientMetrics, 'samples'>;
+  readonly fetchMemory: Pick<FetchMemory, 'heldBytes'>;
+  readonly fetchSessions: Pick<FetchSessionCache, 'size'>;
+}

@@ -1,0 +1,141 @@
+import { setMaxListeners } from 'node:events';
+import { KafkaError } from '../../../protocol/errors.ts';
+import { groupNumber, rackAwareTags } from '../config/group-config.ts';
+import { Coordinators, type CoordinatorTopic, KeyType } from '../coordinator/coordinators.ts';
+import { GroupCoordinator } from '../coordinator/group/group-coordinator.ts';
+import { StateBudget } from '../coordinator/runtime/state-budget.ts';
+import { ClusterPersister } from '../coordinator/share/cluster-persister.ts';
+import type { Persister } from '../coordinator/share/persister.ts';
+import { ShareCoordinator } from '../coordinator/share/share-coordinator.ts';
+import { TransactionCoordinator } from '../coordinator/transaction/transaction-coordinator.ts';
+import type { SharePositions } from '../handlers/context.ts';
+import { TRANSACTION_VERSION } from '../metadata/features.ts';
+import { ConfigResource } from '../metadata/image/image.ts';
+import type { MetadataNode } from '../metadata/metadata-node.ts';
+import type { ReplicaManager } from '../replication/replica-manager.ts';
+import type { TransactionalWrites } from '../replication/transactions/transactional-writes.ts';
+import { offsetsTopic, shareStateTopic, transactionTopic } from './config/coordinator-topics.ts';
+import { groupCoordinatorConfig, shareCoordinatorConfig, transactionCoordinatorConfig } from './config/settings.ts';
+import { CoordinatorPartitions } from './coordinator-partitions.ts';
+import { TimeHistogram } from './metrics/time-histogram.ts';
+import type { BrokerClient } from './peers/broker-client.ts';
+import type { BrokerPorts } from './ports.ts';
+import type { ProducerIds } from './producer-ids.ts';
+import { sharePositions } from './share-positions.ts';
+import { openTransactionalWrites, VerificationStats } from './transaction-checks.ts';
+import { markerChannel } from './transaction-markers.ts';
+
+export interface OpenCoordinators {
+  readonly groups: GroupCoordinator;
+  readonly transactions: TransactionCoordinator;
+  readonly shareStates: ShareCoordinator;
+  readonly shareWriteTimes: TimeHistogram;
+  /** Reaches the share coordinators of all brokers. */
+  readonly persister: Persister;
+  readonly sharePositions: SharePositions;
+  readonly coordinators: Coordinators;
+  readonly transactionalWrites: TransactionalWrites;
+  readonly verifications: VerificationStats;
+  /** Ends the waits for other coordinators: verifications of transactions, and repeated writes of share state. Call it when the broker stops. */
+  readonly stopAskingCoordinators: () => void;
+}
+
+interface Neighbours {
+  readonly brokerClient: BrokerClient;
+  readonly producerIds: ProducerIds;
+  readonly createInternalTopic: (name: string) => Promise<void>;
+}
+
+/** Creates the broker's coordinators. Each serves a partition of its topic while the broker leads it. */
+export function openCoordinators(
+  ports: BrokerPorts,
+  metadata: MetadataNode,
+  replicas: ReplicaManager,
+  { brokerClient, producerIds, createInternalTopic }: Neighbours,
+): OpenCoordinators {
+  const { config, view, loggers, clock, scheduler, random } = ports;
+  const image = () => metadata.image();
+  const verifications = new VerificationStats();
+  const stopping = new AbortController();
+  // There is a listener for each transaction that is being verified.
+  setMaxListeners(0, stopping.signal);
+  const transactionalWrites = openTransactionalWrites(ports, image, brokerClient, verifications, stopping.signal);
+  const writer = new CoordinatorPartitions(replicas, transactionalWrites);
+  // The config applies only until the topic exists.
+  const numPartitions =
+    ({ name, numPartitions }: CoordinatorTopic) =>
+    () =>
+      image().topicsByName.get(name)?.partitions.size ?? numPartitions;
+  const ofShares = shareStateTopic(config);
+  const shareWriteTimes = new TimeHistogram();
+  const shareStates = new ShareCoordinator({
+    clock,
+    scheduler,
+    image,
+    writer,
+    logger: loggers.named('samsa.coordinator.share'),
+    config: shareCoordinatorConfig(config),
+    numPartitions: numPartitions(ofShares),
+    onWritten: (durationMs) => shareWriteTimes.took(durationMs),
+  });
+  const persister = new ClusterPersister({
+    clock,
+    image,
+    send: (brokerId, api, body) => brokerClient.send(brokerId, api, body),
+    createStateTopic: () => createInternalTopic(ofShares.name),
+  });
+  const configsOf = (groupId: string) => image().configs(ConfigResource.GROUP, groupId);
+  const budget = new StateBudget(config.samsaCoordinatorMaxStateBytes, clock, loggers.named('samsa.coordinator'));
+  const ofGroups = offsetsTopic(config);
+  const groups = new GroupCoordinator({
+    clock,
+    scheduler,
+    image,
+    random,
+    writer,
+    persister,
+    budget,
+    logger: loggers.named('samsa.coordinator.group'),
+    config: groupCoordinatorConfig(config, {
+      groupNumber: (groupId, name) => groupNumber(view.current().settings, configsOf(groupId), name),
+      rackAwareTags: (groupId) => rackAwareTags(view.current().settings, configsOf(groupId)),
+    }),
+    numPartitions: numPartitions(ofGroups),
+  });
+  const ofTransactions = transactionTopic(config);
+  const transactions = new TransactionCoordinator({
+    clock,
+    scheduler,
+    image,
+    writer,
+    producerIds,
+    budget,
+    logger: loggers.named('samsa.coordinator.transaction'),
+    config: transactionCoordinatorConfig(config),
+    numPartitions: numPartitions(ofTransactions),
+    transactionVersion: () => image().features.get(TRANSACTION_VERSION) ?? 0,
+    markers: markerChannel(brokerClient, image),
+  });
+  const registered = [
+    { keyType: KeyType.GROUP, topic: ofGroups, coordinator: groups },
+    { keyType: KeyType.TRANSACTION, topic: ofTransactions, coordinator: transactions },
+    { keyType: KeyType.SHARE, topic: ofShares, coordinator: shareStates },
+  ];
+  const coordinators = new Coordinators(registered, loggers.named('samsa.coordinator'));
+  const stopAskingCoordinators = (): void => {
+    stopping.abort(new KafkaError('NOT_LEADER_OR_FOLLOWER', 'this broker is stopping'));
+    persister.stopRetrying();
+  };
+  return {
+    groups,
+    transactions,
+    shareStates,
+    shareWriteTimes,
+    persister,
+    sharePositions: sharePositions(persister, brokerClient, image),
+    coordinators,
+    transactionalWrites,
+    verifications,
+    stopAskingCoordinators,
+  };
+}

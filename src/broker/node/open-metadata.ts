@@ -1,0 +1,135 @@
+/** Opens a node's connections to its cluster: its metadata, the channel to the controller, and the broker's lifecycle. */
+import { KafkaError } from '../../../protocol/errors.ts';
+import type { BoundListener, FrameHandler } from '../../common/net/connection.ts';
+import { diskAdvice } from '../../common/platform/files/disk-advice.ts';
+import type { ControllerAddress } from '../config/quorum-config.ts';
+import { BrokerLifecycle } from '../metadata/broker-lifecycle.ts';
+import { voterAt } from '../metadata/directories/write-metadata.ts';
+import { MetadataNode } from '../metadata/metadata-node.ts';
+import type { VoterEndpoint } from '../raft/messages.ts';
+import { NO_DIRECTORY } from '../raft/replica-key.ts';
+import { controllerEndpoints } from './config/listeners.ts';
+import { raftConfig, snapshotConfig } from './config/settings.ts';
+import { ControllerChannel } from './controller/controller-channel.ts';
+import { registerController } from './controller/controller-registration.ts';
+import { endedBrokers } from './controller/ended-brokers.ts';
+import { type FirstStartPorts, firstStart } from './first-start.ts';
+import { QuorumNetwork } from './peers/quorum-network.ts';
+import type { BrokerPorts } from './ports.ts';
+
+export interface ClusterMember {
+  readonly metadata: MetadataNode;
+  readonly channel: ControllerChannel;
+  readonly life: BrokerLifecycle;
+}
+
+/** Kafka's `controller.socket.timeout.ms`. */
+const REQUEST_TIMEOUT_MS = 30_000;
+
+/**
+ * Opens this node's replica of the metadata log. A new node may have to wait for the controllers of its cluster.
+ * @param logDirs the usable log dirs
+ */
+export function openMetadata(
+  { config, view, loggers, fs, clock, random, network, nodeConnections, onFatal }: BrokerPorts,
+  logDirs: readonly string[],
+  bound: readonly BoundListener[],
+  { signal, answer }: Pick<FirstStartPorts, 'signal' | 'answer'>,
+): Promise<MetadataNode> {
+  const { nodeId, metadataLogDir, clusterId, quorumVoters, quorumBootstrapServers } = config;
+  const listenerName = config.controllerListenerNames[0] ?? '';
+  const nodes = nodeConnections.client(listenerName, {
+    clientId: `raft-client-${nodeId}`,
+    requestTimeoutMs: config.controllerQuorumRequestTimeoutMs,
+  });
+  const endpoints = controllerEndpoints(config, bound);
+  const at = ({ host, port }: ControllerAddress): VoterEndpoint => ({ name: listenerName, host, port });
+  const connect = (address: ControllerAddress) => nodes.open({ id: -1, endpoints: [at(address)] });
+  const staticVoters = quorumVoters.map((voter) => voterAt({ id: voter.nodeId, directoryId: NO_DIRECTORY }, at(voter)));
+  const quorum = {
+    network: new QuorumNetwork(nodes, listenerName, config.samsaAutoVoters ? endpoints[0]?.host : undefined),
+    staticVoters,
+    // As in Kafka, they get ids below −1, which no node has.
+    bootstrap: quorumBootstrapServers.map((server, index) => ({ id: -2 - index, endpoints: [at(server)] })),
+    joinsQuorum: config.roles.controller && config.controllerQuorumAutoJoinEnable,
+  };
+  const isReachable = endpoints.length > 0 || !config.roles.controller;
+  const logger = loggers.named('samsa.metadata');
+  return MetadataNode.open({
+    nodeId,
+    logDirs,
+    metadataLogDir,
+    fs,
+    clock,
+    random,
+    logger,
+    controllerEndpoints: endpoints,
+    ...(clusterId === null ? {} : { clusterId }),
+    firstStart: (directory) =>
+      firstStart(directory, config, endpoints, { clock, random, network, logger, signal, connect, answer }),
+    config: view.controllerConfig,
+    raftConfig: raftConfig(config),
+    snapshotConfig: snapshotConfig(config),
+    logSegments: { bytes: config.metadataLogSegmentBytes, ms: config.metadataLogSegmentMs },
+    ...(isReachable ? { quorum } : {}),
+    hasEnded: endedBrokers(config.interBrokerListenerName, { clock, network }),
+    onFatal: (cause) => {
+      const advice = diskAdvice(cause, metadataLogDir);
+      const whatToDo = advice === undefined ? '' : `; ${advice}; then start the broker again`;
+      onFatal(new Error(`the metadata log in ${metadataLogDir} cannot go on: ${cause.message}${whatToDo}`, { cause }));
+    },
+  });
+}
+
+/**
+ * Opens the channel to the active controller, and registers this node's own controller.
+ * @param serve handles the node's frames on its own controller
+ */
+export function openChannel(
+  { config, loggers, clock, nodeConnections }: Pick<BrokerPorts, 'config' | 'loggers' | 'clock' | 'nodeConnections'>,
+  metadata: MetadataNode,
+  serve: FrameHandler,
+): ControllerChannel {
+  const listenerName = config.controllerListenerNames[0] ?? '';
+  const nodes = nodeConnections.client(
+    listenerName,
+    {
+      clientId: String(config.nodeId),
+      requestTimeoutMs: Math.min(REQUEST_TIMEOUT_MS, config.brokerSessionTimeoutMs),
+    },
+    serve,
+  );
+  const channel = new ControllerChannel({
+    nodes,
+    clock,
+    sessionTimeoutMs: config.brokerSessionTimeoutMs,
+    activeController: () => {
+      const { quorum } = metadata;
+      if (quorum.hasFailed) throw new KafkaError('KAFKA_STORAGE_ERROR', 'the metadata log of this node failed');
+      if (quorum.isStranded) throw new KafkaError('BROKER_NOT_AVAILABLE', 'most controllers have stopped');
+      return quorum.leader;
+    },
+    applied: (metadataOffset) => metadata.applied(({ offset }) => offset >= metadataOffset),
+  });
+  metadata.onControllerChange(() => channel.controllerChanged(metadata.quorum.leaderId));
+  if (config.roles.controller) void registerController(metadata, channel, loggers.named('samsa.metadata'));
+  return channel;
+}
+
+/** The broker's membership in the cluster. */
+export function brokerLife(
+  { config, view, loggers, clock, random }: Pick<BrokerPorts, 'config' | 'view' | 'loggers' | 'clock' | 'random'>,
+  metadata: MetadataNode,
+  channel: ControllerChannel,
+): BrokerLifecycle {
+  return new BrokerLifecycle({
+    metadata,
+    clock,
+    random,
+    controller: channel,
+    heartbeatIntervalMs: config.brokerHeartbeatIntervalMs,
+    registrationTimeoutMs: config.initialBrokerRegistrationTimeoutMs,
+    isCordoned: (logDir) => view.isCordoned(logDir),
+    logger: loggers.named('samsa.broker'),
+  });
+}

@@ -1,0 +1,258 @@
+/**
+ * Opens what every node has, whatever its roles: the locks of its directories, its sockets, a replica of the metadata
+ * log, the entrance for other nodes, and the channel to the active controller.
+ */
+
+import { Scheduler } from '../../common/async/scheduler.ts';
+import { unlessAborted } from '../../common/async/unless-aborted.ts';
+import { BufferPool } from '../../common/collections/buffer-pool.ts';
+import { TimerHeap } from '../../common/collections/timer-heap.ts';
+import type { BoundListener } from '../../common/net/connection.ts';
+import { type Clock, SystemClock } from '../../common/platform/clock.ts';
+import type { FileSystem } from '../../common/platform/files/file-system.ts';
+import { NodeFileSystem } from '../../common/platform/files/node-file-system.ts';
+import type { Logger } from '../../common/platform/logging/logger.ts';
+import { LoggerLevels } from '../../common/platform/logging/logger-levels.ts';
+import type { Network } from '../../common/platform/network/network.ts';
+import { nodeNetwork } from '../../common/platform/network/node-network.ts';
+import { type Random, systemRandom } from '../../common/platform/random.ts';
+import { DefaultSandbox } from '../../common/platform/workers/default-sandbox.ts';
+import { type Executor, InlineExecutor } from '../../common/platform/workers/executor.ts';
+import { InlineSandbox, type Sandbox } from '../../common/platform/workers/sandbox.ts';
+import type { BrokerConfig } from '../config/broker-config.ts';
+import { CERTIFICATE_REPORT } from '../config/certificate-report.ts';
+import { rootLogLevel } from '../config/log-level.ts';
+import { authorizerConfig } from '../config/security/authorizer-config.ts';
+import { lockDirectories } from '../log/directories/directory-lock.ts';
+import { DiskRoom } from '../log/directories/disk-space.ts';
+import { refuseForeignContent } from '../metadata/directories/foreign-content.ts';
+import type { MetadataImage } from '../metadata/image/image.ts';
+import { securityRecords } from '../metadata/image/security-records.ts';
+import { SocketServer } from '../network/server.ts';
+import { Authorizer } from '../security/authorizer.ts';
+import { Quotas } from '../security/quotas/quotas.ts';
+import type { MetadataCredentialsOptions } from '../security/sasl/scram-credentials.ts';
+import { CertificateExpiry } from './certificate-expiry.ts';
+import { ConfigView } from './config/config-view.ts';
+import type { ListenersTls } from './config/listener-tls.ts';
+import { listenersTls } from './config/listeners.ts';
+import { netLimits, netListeners, quotaWindows, whereHttpIs } from './config/settings.ts';
+import type { ControllerChannel } from './controller/controller-channel.ts';
+import { DefaultExecutor } from './default-executor.ts';
+import { usableLogDirs } from './log-dirs.ts';
+import { LoopWatch } from './metrics/loop-watch.ts';
+import { RequestStats } from './metrics/request-stats.ts';
+import { openChannel, openMetadata } from './open-metadata.ts';
+import { NodeConnections } from './peers/node-connections.ts';
+import type { BrokerPorts } from './ports.ts';
+import { AuditLog } from './requests/audit-log.ts';
+import { DeferredDispatcher } from './requests/deferred-dispatcher.ts';
+import type { NodeParts } from './requests/handler-context.ts';
+import { controllerApis, type NodeApis, newControllerApis } from './requests/node-apis.ts';
+import type { RunningParts } from './running-parts.ts';
+
+export interface NodeOptions {
+  readonly config: BrokerConfig;
+  /**
+   * Must write every line that it gets. `samsa.log.level` and the levels of the broker's loggers decide what is logged.
+   */
+  readonly logger: Logger;
+  readonly fs?: FileSystem;
+  readonly clock?: Clock;
+  readonly random?: Random;
+  readonly network?: Network;
+  /** Default: worker threads. The node closes it. */
+  readonly executor?: Executor;
+  /** Runs clients' patterns and schemas. Default: worker threads, or the event loop with an `InlineExecutor`. */
+  readonly sandbox?: Sandbox;
+  readonly buffers?: BufferPool;
+  /** The node can no longer work, because its metadata log cannot be written. Stop it. */
+  readonly onFatal?: (failure: Error) => void;
+  /** Ends the start, which may wait for other nodes. It then rejects with the signal's reason. */
+  readonly signal?: AbortSignal | undefined;
+  /** Warns when the event loop was held for long. For a process that runs only this node. */
+  readonly watchesLoop?: boolean;
+}
+
+/** How long a stop waits for clients to take their answers. */
+export const STOP_GRACE_MS = 10_000;
+
+export interface OpenNode {
+  /** When the start began, on the node's clock. */
+  readonly startedMs: number;
+  readonly ports: BrokerPorts;
+  readonly parts: NodeParts & { readonly quotas: Quotas; readonly certificates: CertificateExpiry };
+  readonly channel: ControllerChannel;
+  readonly sockets: SocketServer;
+  readonly boundListeners: readonly BoundListener[];
+  /** Holds back requests to the listeners for clients. */
+  readonly clientDispatcher: DeferredDispatcher;
+  /** The entrance for other nodes. */
+  readonly controllers: NodeApis;
+  readonly tls: ListenersTls | null;
+  readonly stats: RequestStats;
+  readonly loopWatch: LoopWatch | null;
+  /** Where logins look up SCRAM users and delegation tokens. */
+  readonly credentials: MetadataCredentialsOptions;
+  /** The log dirs that cannot be used, with the reason. */
+  readonly failedDirs: ReadonlyMap<string, Error>;
+  readonly authorizer: (image: () => MetadataImage) => Authorizer | null;
+  /** Rejects when the start is aborted before `work` is done. */
+  readonly unlessAborted: <T>(work: Promise<T>) => Promise<T>;
+}
+
+/** Resolves when the node knows the metadata. For that the quorum needs a leader. */
+export async function openNode(
+  {
+    config,
+    logger,
+    fs = new NodeFileSystem(),
+    clock: clockBelow = new SystemClock(),
+    random = systemRandom,
+    network = nodeNetwork,
+    executor = new DefaultExecutor(clockBelow, logger),
+    sandbox = executor instanceof InlineExecutor ? new InlineSandbox() : new DefaultSandbox(logger),
+    buffers = new BufferPool(),
+    onFatal,
+    signal = new AbortController().signal,
+    watchesLoop = false,
+  }: NodeOptions,
+  running: RunningParts,
+): Promise<OpenNode> {
+  running.add('executor', () => executor.close());
+  running.add('sandbox', () => sandbox.close());
+  const clock = new TimerHeap(clockBelow);
+  const startedMs = clock.monotonic();
+  const loggers = new LoggerLevels(logger, rootLogLevel(config));
+  const view = new ConfigView(config, loggers, logger);
+  const certificates = new CertificateExpiry(config.nodeId, clock, loggers.named('samsa.network'));
+  running.add('checks of certificates', () => certificates.close());
+  view.report(CERTIFICATE_REPORT, () => JSON.stringify(certificates.findings()));
+  const nodeConnections = new NodeConnections({
+    config,
+    certificates,
+    ports: { clock, random, network },
+    settings: () => view.current().settings,
+    logger: loggers.named('samsa.network'),
+  });
+  const stats = new RequestStats(clock);
+  const loopWatch = watchesLoop ? new LoopWatch(clock, stats, loggers.named('samsa.request')) : null;
+  running.add('watch of the event loop', () => loopWatch?.close());
+  const scheduler = new Scheduler(clock, (nowMs) => loopWatch?.turn(nowMs));
+  const rooms = new Map<string, DiskRoom>();
+  const ports: BrokerPorts = {
+    config,
+    view,
+    loggers,
+    fs,
+    clock,
+    scheduler,
+    random,
+    network,
+    nodeConnections,
+    executor,
+    sandbox,
+    buffers,
+    rooms,
+    onFatal(failure) {
+      logger.error({ err: failure }, `${failure.message}; the broker stops`);
+      onFatal?.(failure);
+    },
+  };
+  const clientDispatcher = new DeferredDispatcher();
+  const controllerDispatcher = new DeferredDispatcher();
+  const tls = await listenersTls(config, loggers.named('samsa.network'), certificates);
+  const quotas = new Quotas({ ...quotaWindows(config), clock, network, logger: loggers.named('samsa.request') });
+  const sockets = new SocketServer({
+    buffers,
+    scheduler,
+    clock,
+    network,
+    listeners: netListeners(config, tls?.current ?? new Map()),
+    handler: (frame, connection, turn) =>
+      (connection.isPrivileged ? controllerDispatcher : clientDispatcher).dispatch(frame, connection, turn),
+    limits: netLimits(config),
+    maxDescriptors: fs.mostDescriptors,
+    addressThrottleMs: (ip) => quotas.connectionThrottleMs(ip),
+    logger: loggers.named('samsa.network'),
+    whereHttpIs: whereHttpIs(config),
+  });
+  const directories = [...config.logDirs, config.metadataLogDir];
+  refuseForeignContent(fs, directories);
+  // Lock first: two nodes would destroy each other's data.
+  const locked = await lockDirectories(directories, fs, logger);
+  running.add('locks', () => locked.release());
+  const usableDirs = usableLogDirs(config, locked.failed, logger);
+  const roomOptions = { fs, clock, reserveBytes: config.samsaLogDirReserveBytes, logger: loggers.named('samsa.log') };
+  for (const directory of new Set([...usableDirs, config.metadataLogDir])) {
+    rooms.set(directory, await DiskRoom.open(directory, roomOptions));
+  }
+  const boundListeners = await sockets.start();
+  running.add('sockets', () => sockets.stop(0));
+  const beforeMetadata = { config, clock, scheduler, sandbox, network, buffers, view, loggers };
+  const metadata = await openMetadata(ports, usableDirs, boundListeners, {
+    signal,
+    answer: async (self, clusterId) => {
+      controllerDispatcher.early = await newControllerApis(beforeMetadata, { stats, tls, random }, self, clusterId);
+      return () => {
+        controllerDispatcher.early = undefined;
+      };
+    },
+  });
+  running.add('metadata log', () => metadata.close());
+  const acls = authorizerConfig(config.settings);
+  let isLoaded = false;
+  const authorizer = (image: () => MetadataImage): Authorizer | null =>
+    acls === null
+      ? null
+      : new Authorizer({ ...acls, acls: () => (isLoaded ? securityRecords(image()).acls : undefined) });
+  const parts = {
+    ...beforeMetadata,
+    metadata,
+    quotas,
+    certificates,
+    audit: new AuditLog(loggers.named('samsa.audit'), clock, acls !== null),
+    authorizer: authorizer(() => metadata.committedImage()),
+  };
+  const credentials = { image: () => metadata.image(), random, tokenSecret: config.delegationTokenSecretKey };
+  const controllers = await controllerApis(parts, { stats, tls, credentials });
+  running.add("controllers' listeners", () => sockets.stop(STOP_GRACE_MS, config.controllerListenerNames));
+  running.add('leadership of the quorum', () => metadata.quorum.resign());
+  controllerDispatcher.start(controllers.serve);
+  await unlessAborted(metadata.ready(), signal);
+  isLoaded = true;
+  view.follow(() => metadata.image());
+  quotas.follow(() => metadata.image());
+  const channel = openChannel(ports, metadata, controllers.serveBroker);
+  running.add('channel to the controller', () => channel.close());
+  if (config.samsaAutoVoters && config.roles.controller) {
+    const { AutoVoters } = await import('../metadata/auto-voters.ts');
+    const voters = new AutoVoters({
+      metadata,
+      lostMs: config.samsaAutoVotersLostMs,
+      fetchTimeoutMs: config.controllerQuorumFetchTimeoutMs,
+      clock,
+      logger: loggers.named('samsa.metadata'),
+    });
+    running.add('choice of voters', () => voters.close());
+  }
+  for (const room of rooms.values()) room.start();
+  running.add('checks of free space', () => Promise.all(Array.from(rooms.values(), (room) => room.stop())));
+  return {
+    ports,
+    parts,
+    channel,
+    sockets,
+    boundListeners,
+    clientDispatcher,
+    controllers,
+    tls,
+    stats,
+    loopWatch,
+    credentials,
+    startedMs,
+    authorizer,
+    failedDirs: locked.failed,
+    unlessAborted: (work) => unlessAborted(work, signal),
+  };
+}

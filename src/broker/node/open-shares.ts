@@ -1,0 +1,73 @@
+/** Connects the share partitions with the other parts of the broker. */
+import { ErrorCode, errorName, KafkaError } from '../../../protocol/errors.ts';
+import { produceRequest, produceResponse } from '../../../protocol/schema/00-produce.ts';
+import { ConnectionError } from '../../common/net/client-socket.ts';
+import { RepeatedWarnings } from '../../common/platform/logging/repeated-warnings.ts';
+import { excerptsBy } from '../log/excerpt.ts';
+import type { MetadataImage } from '../metadata/image/image.ts';
+import type { ReplicaManager } from '../replication/replica-manager.ts';
+import { type DeadLetterPorts, writeDeadLetters } from '../share/dead-letters.ts';
+import { SharePartitions } from '../share/share-partitions.ts';
+import { type SharePorts, ShareStats } from '../share/share-ports.ts';
+import type { BrokerClient } from './peers/broker-client.ts';
+import type { BrokerPorts } from './ports.ts';
+import type { TopicCreation } from './topic-creation.ts';
+
+const PRODUCE = [produceRequest, produceResponse] as const;
+/** Below the time-out of requests between brokers. */
+const PRODUCE_TIMEOUT_MS = 25_000;
+
+interface Neighbours extends Pick<SharePorts, 'parked' | 'fetchMemory' | 'persister'> {
+  readonly image: () => MetadataImage;
+  readonly replicas: ReplicaManager;
+  readonly brokerClient: BrokerClient;
+  readonly topics: TopicCreation;
+}
+
+export function openShares(ports: BrokerPorts, neighbours: Neighbours): SharePartitions {
+  const { config, view, clock, random, buffers, executor, loggers } = ports;
+  const { image, replicas, brokerClient, topics, parked, fetchMemory, persister } = neighbours;
+  const logger = loggers.named('samsa.broker');
+  const warnings = new RepeatedWarnings(clock);
+  const settings = () => view.current().settings;
+  const reading = { clock, parked, fetchMemory, buffers };
+  const deadLetters: DeadLetterPorts = {
+    ...reading,
+    image,
+    settings,
+    maxMessageBytes: (topic) => view.logConfig(topic).maxMessageBytes,
+    excerpt: excerptsBy(executor),
+    createTopic: (name, configs) => topics.createWith(name, configs),
+    produce: producer(brokerClient),
+  };
+  const shares = new SharePartitions({
+    image,
+    settings,
+    maxSessions: config.groupShareMaxShareSessions,
+    ports: {
+      ...reading,
+      random,
+      persister,
+      writeDeadLetters: (dead) => writeDeadLetters(dead, deadLetters),
+      warn: (kind, message) => warnings.warn(kind, (leftOut) => logger.warn({ leftOut }, message)),
+      stats: new ShareStats(),
+    },
+  });
+  replicas.onPartitionChange((partition) => shares.partitionChanged(partition));
+  return shares;
+}
+
+function producer(brokerClient: BrokerClient): DeadLetterPorts['produce'] {
+  return async (leaderId, { name, id: topicId }, index, records) => {
+    const topicData = [{ name, topicId, partitionData: [{ index, records }] }];
+    const { responses } = await brokerClient
+      .send(leaderId, PRODUCE, { acks: -1, timeoutMs: PRODUCE_TIMEOUT_MS, topicData })
+      .catch((cause) => {
+        throw cause instanceof ConnectionError ? new KafkaError('NETWORK_EXCEPTION', cause.message, { cause }) : cause;
+      });
+    const { errorCode = ErrorCode.UNKNOWN_SERVER_ERROR, errorMessage } = responses[0]?.partitionResponses[0] ?? {};
+    if (errorCode === ErrorCode.NONE) return;
+    const error = errorName(errorCode);
+    throw new KafkaError(error, `${name}-${index} refused them: ${errorMessage ?? error}`);
+  };
+}

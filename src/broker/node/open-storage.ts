@@ -1,0 +1,142 @@
+/** Opens the broker's logs and creates the replica manager. */
+
+import { BackgroundTasks } from '../../common/async/background-tasks.ts';
+import { LogManager } from '../log/directories/log-manager.ts';
+import type { MetadataNode } from '../metadata/metadata-node.ts';
+import { LogDirMoves } from '../replication/log-dir-moves.ts';
+import { ReplicaManager } from '../replication/replica-manager.ts';
+import { LogDirs } from './log-dirs.ts';
+import type { ClusterMember } from './open-metadata.ts';
+import type { BrokerPorts } from './ports.ts';
+import { handReplicasOver } from './replica-handover.ts';
+import type { RunningParts } from './running-parts.ts';
+
+export interface Storage {
+  readonly logs: LogManager;
+  readonly replicas: ReplicaManager;
+  readonly moves: LogDirMoves;
+  readonly logDirs: LogDirs;
+  /** The usable ones of `log.dirs`. */
+  readonly onlineDirs: readonly string[];
+}
+
+/** How often a broker with damaged logs checks whether another replica can lead. */
+const DAMAGE_CHECK_MS = 1000;
+
+/**
+ * Opens the logs in all dirs except `failed` ones. Replicas follow the metadata later.
+ */
+export async function openStorage(
+  ports: BrokerPorts,
+  { metadata, channel, life }: ClusterMember,
+  failed: ReadonlyMap<string, Error>,
+  running: RunningParts,
+): Promise<Storage> {
+  const { config, view, loggers, clock, onFatal } = ports;
+  const logDirs = new LogDirs({
+    life,
+    clock,
+    onFatal,
+    nodeId: config.nodeId,
+    image: () => metadata.image(),
+    controller: channel,
+    metadataLogDir: config.metadataLogDir,
+    logger: loggers.named('samsa.log'),
+    failureTimeoutMs: config.logDirFailureTimeoutMs,
+  });
+  const logs = await openLogs(ports, metadata, failed, logDirs);
+  running.add('logs', () => {
+    logs.followedMetadata(metadata.appliedImage().offset);
+    return logs.close({ brokerEpoch: life.epochForCleanStop });
+  });
+  const handOver = (): Promise<void> =>
+    handReplicasOver({
+      nodeId: config.nodeId,
+      image: () => metadata.image(),
+      logs,
+      logger: loggers.named('samsa.log'),
+      assign: (assignments) =>
+        channel.assignReplicasToDirs({ brokerId: config.nodeId, brokerEpoch: life.epoch, assignments }),
+    });
+  for (const room of ports.rooms.values()) {
+    room.react = async () => {
+      await logs.cleanup();
+      await handOver();
+    };
+  }
+  const hasDamage = [...logs.all()].some(({ damagedFrom }) => damagedFrom !== undefined);
+  const damageTasks = new BackgroundTasks(clock, loggers.named('samsa.log'));
+  if (hasDamage) damageTasks.every(DAMAGE_CHECK_MS, 'the handover of damaged logs', handOver);
+  running.add('handover of damaged logs', () => damageTasks.stop());
+  const replicas = new ReplicaManager({
+    localBrokerId: config.nodeId,
+    brokerEpoch: () => life.epoch,
+    image: () => metadata.image(),
+    followedImage: metadata.takeFollowedImage(),
+    alterPartitions: (request) => channel.alterPartitions(request),
+    maxLagMs: config.replicaLagTimeMaxMs,
+    throttle: {
+      windows: config.replicationQuotaWindowNum,
+      windowMs: config.replicationQuotaWindowSizeSeconds * 1000,
+      bytesPerSecond: (role) => view.replicationBytesPerSecond(role),
+    },
+    logs,
+    clock,
+    logger: loggers.named('samsa.replication'),
+    lostDirectoryIds: config.samsaLogDirsLost,
+    onMisplaced: (replica) => {
+      const home = logs.directories().find(({ id }) => id === replica.directoryId);
+      // Otherwise `handReplicasOver` decides.
+      if (home === undefined || ports.rooms.get(home.path)?.isFull !== true) logDirs.misplaced(replica);
+    },
+  });
+  running.add('replicas', () => replicas.stop());
+  const onlineDirs = logDirs.watch(logs, replicas);
+  const moves = new LogDirMoves({
+    logs,
+    replicas,
+    clock,
+    logger: loggers.named('samsa.replication'),
+    maxBytesPerSecond: () => view.logDirMoveBytesPerSecond(),
+    assign: (replica) => logDirs.assign(replica),
+  });
+  running.add('moves between log dirs', () => moves.stop());
+  return { logs, replicas, moves, logDirs, onlineDirs };
+}
+
+function openLogs(
+  { config, view, loggers, fs, clock, random, executor, buffers, rooms }: BrokerPorts,
+  metadata: MetadataNode,
+  failed: ReadonlyMap<string, Error>,
+  logDirs: LogDirs,
+): Promise<LogManager> {
+  return LogManager.open({
+    fs,
+    clock,
+    random,
+    executor,
+    buffers,
+    rooms,
+    dirs: config.logDirs,
+    offlineDirs: new Set(failed.keys()),
+    directoryIds: metadata.directoryIds,
+    onDirectoryFailure: (_directory, cause) => logDirs.failed(cause),
+    logger: loggers.named('samsa.log'),
+    configFor: (topic) => view.logConfig(topic),
+    isCordoned: (logDir) => view.isCordoned(logDir) || rooms.get(logDir)?.isFull === true,
+    cleaner: config.logCleanerEnable ? () => view.cleanerConfig() : null,
+    producerIdExpirationMs: () => view.current().producerIdExpirationMs,
+    maxOpenFiles: config.samsaLogMaxOpenFiles,
+    recoveryParallelism: config.numRecoveryThreadsPerDataDir * config.logDirs.length,
+    retentionCheckIntervalMs: config.logRetentionCheckIntervalMs,
+    offsetCheckpointIntervalMs: config.logFlushOffsetCheckpointIntervalMs,
+    highWatermarkCheckpointIntervalMs: config.replicaHighWatermarkCheckpointIntervalMs,
+    producerExpirationCheckIntervalMs: config.producerIdExpirationCheckIntervalMs,
+    topicId: (name) => metadata.image().topicsByName.get(name)?.id,
+    topicName: (topicId) => metadata.image().topicsById.get(topicId)?.name,
+    assignedDirectory: (topicId, { partition }) => {
+      const registration = metadata.image().topicsById.get(topicId)?.partitions.get(partition);
+      return registration?.directories[registration.replicas.indexOf(config.nodeId)];
+    },
+  });
+}

@@ -1,0 +1,89 @@
+/** Connects tiered storage with the other parts of the broker. Its code is loaded only if the broker has a store. */
+import { ConfigError } from '../../common/config/config-error.ts';
+import { REMOTE_METADATA_TOPIC } from '../config/system-topics.ts';
+import { MOST_FAILING_TOPICS, TIER_REPORT, type TierReport } from '../config/tier-report.ts';
+import { hasRemoteStorage } from '../config/tiered-storage.ts';
+import { ConfigResource, configResource, type MetadataDelta } from '../metadata/image/image.ts';
+import type { MetadataNode } from '../metadata/metadata-node.ts';
+import type { ReplicaManager } from '../replication/replica-manager.ts';
+import type { Tier, TierOptions } from '../tier/tier.ts';
+import type { ControllerChannel } from './controller/controller-channel.ts';
+import type { BrokerClient } from './peers/broker-client.ts';
+import type { BrokerPorts } from './ports.ts';
+import type { TopicCreation } from './topic-creation.ts';
+
+interface Neighbours extends Pick<TierOptions, 'replicas' | 'parked' | 'fetchMemory'> {
+  readonly metadata: MetadataNode;
+  readonly channel: ControllerChannel;
+  readonly brokerClient: BrokerClient;
+  readonly topics: TopicCreation;
+}
+
+export type TierFactory = (options: TierOptions) => Promise<Tier>;
+
+const loadTier: TierFactory = async (options) => (await import('../tier/tier.ts')).Tier.open(options);
+
+/** Null without a store. Rejects with a `ConfigError` for invalid settings. */
+export async function openTier(ports: BrokerPorts, neighbours: Neighbours, make = loadTier): Promise<Tier | null> {
+  const { config, view, fs, clock, random, loggers, buffers } = ports;
+  if (!hasRemoteStorage(config)) {
+    const startMs = clock.monotonic();
+    view.report(TIER_REPORT, () =>
+      JSON.stringify(reportWithoutStore(neighbours.replicas, clock.monotonic() - startMs)),
+    );
+    return null;
+  }
+  const { metadata, channel, brokerClient, topics, ...parts } = neighbours;
+  const tier = await make({
+    ...parts,
+    fs,
+    clock,
+    random,
+    buffers,
+    nodeId: config.nodeId,
+    config: () => view.current(),
+    logger: loggers.named('samsa.log'),
+    image: () => metadata.image(),
+    createTopic: () => topics.createWith(REMOTE_METADATA_TOPIC, []),
+    send: (...request) => brokerClient.send(...request),
+    catchUpWithController: async () => {
+      const endOffset = await channel.committedOffset();
+      await metadata.applied(({ offset }) => offset >= endOffset - 1);
+    },
+  }).catch((cause) => {
+    throw new ConfigError(`${cause.message}.`, { cause });
+  });
+  view.report(TIER_REPORT, () => JSON.stringify(tier.report()));
+  return tier;
+}
+
+const NO_STORE =
+  'some topics are tiered, but this broker has no remote storage, so it neither serves their old records nor deletes ' +
+  'their local ones: set samsa.remote.storage, and restart it';
+
+function reportWithoutStore(replicas: Pick<ReplicaManager, 'all'>, sinceMs: number): TierReport | null {
+  const tiered = [...replicas.all()].filter(({ log }) => log.config.tiering !== null);
+  if (tiered.length === 0) return null;
+  const topics = [...new Set(tiered.map(({ topicPartition }) => topicPartition.topic))].slice(0, MOST_FAILING_TOPICS);
+  const failure = { partitions: tiered.length, topics, sinceMs, reason: NO_STORE, waitingBytes: 0 };
+  return { remoteBytes: [], failure };
+}
+
+/** Informs the tier of a change of the metadata. A broker without a store logs an error for the topics that need one. */
+export function followMetadata(tier: Tier | null, delta: MetadataDelta, { view, loggers }: BrokerPorts): void {
+  if (tier !== null) {
+    if (delta.topics.size + delta.configs.size > 0) tier.update();
+    return;
+  }
+  const topics = Array.from(delta.configs.keys(), configResource)
+    .filter(({ type, name }) => type === ConfigResource.TOPIC && view.logConfig(name).tiering !== null)
+    .map(({ name }) => name);
+  if (topics.length > 0) loggers.named('samsa.log').error({ topics }, NO_STORE);
+}
+
+/** What keeps tiered topics from working on this broker. The sentences name no topics, because `/health` needs no login. */
+export function tierProblems(tier: Tier | null, replicas: Pick<ReplicaManager, 'all'>): string[] {
+  if (tier === null) return [...replicas.all()].some(({ log }) => log.config.tiering !== null) ? [NO_STORE] : [];
+  const { length } = tier.failing();
+  return length === 0 ? [] : [`remote storage fails for ${length} partitions, so their disks fill: see the broker log`];
+}

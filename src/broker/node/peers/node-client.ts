@@ -1,0 +1,94 @@
+import { KafkaError } from '../../../../protocol/errors.ts';
+import type { Decoded, Encodable, Message } from '../../../../protocol/schema/table.ts';
+import type { Api } from '../../../client/broker-connection.ts';
+import type { Address } from '../../../client/client-config.ts';
+import { type BrokerLink, ConnectionPool } from '../../../client/connection-pool.ts';
+import { LocalLink } from '../../../client/local/local-link.ts';
+import { LocalRequests } from '../../../client/local/local-requests.ts';
+import { hostAndPort } from '../../../common/net/address.ts';
+import { ConnectionError } from '../../../common/net/client-socket.ts';
+import type { FrameHandler } from '../../../common/net/connection.ts';
+import type { Peer } from '../../raft/messages.ts';
+
+interface ThisNode {
+  readonly id: number;
+  readonly clientId: string;
+  readonly serve: FrameHandler;
+}
+
+export interface NodeClientOptions {
+  /** The listener on which other nodes are reached. */
+  readonly listenerName: string;
+  readonly connect: (address: Address) => Promise<BrokerLink>;
+  /** This node, if it may send requests to itself. */
+  readonly self?: ThisNode | undefined;
+}
+
+/**
+ * Sends requests to the nodes of the cluster. `NodeConnections.client` makes one for each purpose. Requests to this node
+ * itself are the same frames, without a socket.
+ */
+export class NodeClient {
+  readonly #options: NodeClientOptions;
+  readonly #connections = new ConnectionPool();
+
+  constructor(options: NodeClientOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * Sends a request once and returns the response. Rejects with a `ConnectionError` if the node cannot be reached, and
+   * with UNSUPPORTED_VERSION if it does not serve the API.
+   * @param connection requests with the same name here share a connection. Responses come in order, so a request that
+   * must not wait for slow ones needs another name
+   */
+  async send<Req extends Message, Res extends Message>(
+    node: Peer,
+    api: Api<Req, Res>,
+    body: Encodable<Req>,
+    connection = '',
+  ): Promise<Decoded<Res>> {
+    try {
+      const { name, open } = this.#wayTo(node);
+      const link = await this.#connections.get(`${name} ${connection}`, open);
+      return await link.send(api, body);
+    } catch (failure) {
+      if (!(failure instanceof KafkaError) || failure.error !== 'NETWORK_EXCEPTION') throw failure;
+      throw new ConnectionError(failure.message, { cause: failure });
+    }
+  }
+
+  /** Opens a separate connection, which the caller closes. */
+  async open(node: Peer): Promise<BrokerLink> {
+    return this.#wayTo(node).open();
+  }
+
+  /** Does not wait for responses any more. Later requests connect again. */
+  disconnect(): void {
+    this.#connections.disconnect();
+  }
+
+  /** Rejects pending and later requests. */
+  close(): void {
+    this.#connections.close();
+  }
+
+  #wayTo({ id, endpoints }: Peer): { readonly name: string; readonly open: () => Promise<BrokerLink> } {
+    const { listenerName, connect, self } = this.#options;
+    if (id === self?.id) return { name: 'self', open: async () => linkTo(self) };
+    const address = endpoints.find(({ name }) => name === listenerName);
+    if (address === undefined) throw new ConnectionError(`node ${id} has no address on the listener ${listenerName}`);
+    return { name: hostAndPort(address.host, address.port), open: () => connect(address) };
+  }
+}
+
+function linkTo({ serve, clientId }: ThisNode): BrokerLink {
+  const requests = new LocalRequests({
+    serve,
+    clientId,
+    identity: { listenerName: '', securityProtocol: 'PLAINTEXT', clientHost: '127.0.0.1', clientPort: 0 },
+    // The size was already checked when the client sent the request.
+    maxRequestBytes: Number.POSITIVE_INFINITY,
+  });
+  return new LocalLink((...request) => requests.send(...request), null, null);
+}

@@ -1,0 +1,228 @@
+/**
+ * Connections from this node to others. The name of the other node's listener determines whether they use TLS, which
+ * certificate this node shows, and how it logs in. The settings are Kafka's.
+ */
+import { KafkaError } from '../../../../protocol/errors.ts';
+import { certificateAdvice, isCertificateError, systemCode, whatAnswered } from '../../../client/advice.ts';
+import { BrokerConnection, type ClientPorts, type ConnectionConfig } from '../../../client/broker-connection.ts';
+import {
+  type Address,
+  ClientConfigError,
+  type SaslCredentials,
+  saslCredentials,
+} from '../../../client/client-config.ts';
+import { ConfigError } from '../../../common/config/config-error.ts';
+import { hostAndPort } from '../../../common/net/address.ts';
+import { ConnectionError } from '../../../common/net/client-socket.ts';
+import type { FrameHandler } from '../../../common/net/connection.ts';
+import type { Logger } from '../../../common/platform/logging/logger.ts';
+import { RepeatedWarnings } from '../../../common/platform/logging/repeated-warnings.ts';
+import type { ClientTls } from '../../../common/platform/network/network.ts';
+import type { BrokerConfig } from '../../config/broker-config.ts';
+import { listenerPrefix } from '../../config/listeners/listener-values.ts';
+import type { SecurityProtocol } from '../../config/listeners/listeners.ts';
+import type { Settings } from '../../config/settings.ts';
+import type { CertificateExpiry } from '../certificate-expiry.ts';
+import { NodeClient } from './node-client.ts';
+
+/** What connections are for. */
+export interface Purpose {
+  readonly clientId: string;
+  /** How long to wait for a response. */
+  readonly requestTimeoutMs: number;
+  /** See `ClientPorts.memory`. */
+  readonly memory?: ClientPorts['memory'];
+}
+
+export interface NodeConnectionsOptions {
+  readonly config: Pick<
+    BrokerConfig,
+    'nodeId' | 'settings' | 'securityProtocols' | 'controllerListenerNames' | 'socketConnectionSetupTimeoutMs'
+  >;
+  /** The current settings. Only those of TLS can change while the node runs. */
+  readonly settings: () => Settings;
+  readonly ports: ClientPorts;
+  /** A node that is only a broker has a certificate for the controllers' listener, but no such listener. */
+  readonly certificates?: CertificateExpiry;
+  readonly logger: Logger;
+}
+
+export class NodeConnections {
+  readonly #options: NodeConnectionsOptions;
+  readonly #warnings: RepeatedWarnings;
+  /** By listener. Stores are read for the first connection, and again when their settings were altered. */
+  readonly #tls = new Map<string, Promise<ClientTls>>();
+  /** By listener. Connections with the same credentials share their token. */
+  readonly #logins = new Map<string, SaslCredentials>();
+
+  constructor(options: NodeConnectionsOptions) {
+    this.#options = options;
+    this.#warnings = new RepeatedWarnings(options.ports.clock);
+  }
+
+  /**
+   * A client for this listener of the cluster's nodes.
+   * @param serve handles requests to this node itself, with the permissions of a broker
+   */
+  client(listenerName: string, purpose: Purpose, serve?: FrameHandler): NodeClient {
+    const { nodeId: id } = this.#options.config;
+    const self = serve === undefined ? undefined : { id, clientId: purpose.clientId, serve };
+    return new NodeClient({ listenerName, connect: this.to(listenerName, purpose), self });
+  }
+
+  /**
+   * Returns a function that connects to the listener of this name on other nodes. It rejects with a `ConnectionError`,
+   * also if a node refuses this one, since both configurations can be corrected while the nodes run. The log says what
+   * to correct.
+   */
+  to(listener: string, { memory, ...client }: Purpose): (address: Address) => Promise<BrokerConnection> {
+    const ports = memory === undefined ? this.#options.ports : { ...this.#options.ports, memory };
+    return async (address) => {
+      try {
+        return await BrokerConnection.open(address, await this.configOf(listener, client), ports);
+      } catch (failure) {
+        this.#warn(address, listener, failure);
+        if (failure instanceof ConnectionError) throw failure;
+        throw new ConnectionError(`no connection to ${hostAndPort(address.host, address.port)}`, { cause: failure });
+      }
+    };
+  }
+
+  /** The configuration of the next connection. Rejects with `ConfigError` if a setting is missing or wrong. */
+  async configOf(listener: string, client: Purpose): Promise<ConnectionConfig> {
+    const protocol = this.#protocolOf(listener);
+    return {
+      ...client,
+      tls: protocol.endsWith('SSL') ? await this.#tlsOf(listener) : undefined,
+      sasl: protocol.startsWith('SASL') ? this.#loginAt(listener) : undefined,
+      connectTimeoutMs: this.#options.config.socketConnectionSetupTimeoutMs,
+    };
+  }
+
+  /** Reads the stores again. If one cannot be read, new connections go on with the old one. */
+  async reload(): Promise<void> {
+    for (const listener of this.#tls.keys()) {
+      try {
+        const tls = await this.#loadTls(listener);
+        this.#tls.set(listener, Promise.resolve(tls));
+      } catch (err) {
+        const { logger } = this.#options;
+        logger.error(
+          { listener, err },
+          'the changed certificates for connections to other nodes are invalid; the previous ones stay in use',
+        );
+      }
+    }
+  }
+
+  #protocolOf(listener: string): SecurityProtocol {
+    return this.#options.config.securityProtocols.get(listener) ?? 'PLAINTEXT';
+  }
+
+  #tlsOf(listener: string): Promise<ClientTls> {
+    const known = this.#tls.get(listener);
+    if (known !== undefined) return known;
+    const loading = this.#loadTls(listener);
+    this.#tls.set(listener, loading);
+    loading.catch(() => this.#tls.delete(listener));
+    return loading;
+  }
+
+  async #loadTls(listener: string): Promise<ClientTls> {
+    const { nodeTls } = await import('../../config/security/client-tls.ts');
+    const tls = await nodeTls(this.#options.settings(), listener);
+    if (tls.cert !== undefined) this.#options.certificates?.track(listener, tls.cert);
+    return tls;
+  }
+
+  #loginAt(listener: string): SaslCredentials {
+    const isOfControllers = this.#options.config.controllerListenerNames.includes(listener);
+    const login =
+      this.#logins.get(listener) ?? nodeLogin(this.#options.config.settings, listener, mechanismKey(isOfControllers));
+    this.#logins.set(listener, login);
+    return login;
+  }
+
+  #warn({ host, port }: Address, listener: string, failure: unknown): void {
+    const protocol = this.#protocolOf(listener);
+    const advice = adviceFor(failure, { host, port }, listener, protocol);
+    if (advice === undefined) return;
+    const peer = hostAndPort(host, port);
+    this.#warnings.warn(`${listener} ${peer}`, () => {
+      const { logger } = this.#options;
+      logger.warn({ listener, peer, err: failure }, `connecting to ${peer} (${protocol}) failed: ${advice}`);
+    });
+  }
+}
+
+function mechanismKey(isOfControllers: boolean) {
+  return isOfControllers ? 'sasl.mechanism.controller.protocol' : 'sasl.mechanism.inter.broker.protocol';
+}
+
+/**
+ * The login is `username` and `password` of the JAAS entry that also has the listener's users (`user_alice="…"`), as in
+ * Kafka. For OAUTHBEARER the keys `sasl.oauthbearer.…` say where to get a token. Throws `ConfigError`.
+ */
+function nodeLogin(settings: Settings, listener: string, mechanismKey: string): SaslCredentials {
+  const mechanism = settings.text(mechanismKey) ?? '';
+  const own = `${listenerPrefix(listener)}${mechanism.toLowerCase()}.`;
+  const key = `${own}sasl.jaas.config`;
+  const properties = new Map([['sasl.mechanism', mechanism]]);
+  for (const prefix of ['', listenerPrefix(listener), own]) {
+    for (const [name, value] of settings.originals) {
+      if (name.startsWith(`${prefix}sasl.oauthbearer.`)) properties.set(name.slice(prefix.length), value);
+    }
+  }
+  const jaas = settings.originals.get(key);
+  if (jaas !== undefined) properties.set('sasl.jaas.config', jaas);
+  try {
+    return saslCredentials(properties);
+  } catch (cause) {
+    if (!(cause instanceof ClientConfigError)) throw cause;
+    const given = settings.originals.has(mechanismKey) ? '' : ' (the default)';
+    throw new ConfigError(
+      `This node cannot log in to the listener ${listener} of other nodes, with ${mechanismKey}=${mechanism}${given} and ${key}: ${cause.message}.`,
+      { cause },
+    );
+  }
+}
+
+/** Codes of the network, such as ECONNREFUSED. They are usual when nodes stop. EPROTO is OpenSSL's. */
+const NETWORK_CODE = /^E(?!PROTO$)[A-Z]+$/;
+
+/** What to correct. Undefined if the other node is only unreachable. */
+function adviceFor(
+  failure: unknown,
+  address: Address,
+  listener: string,
+  protocol: SecurityProtocol,
+): string | undefined {
+  if (failure instanceof ConfigError) return failure.message;
+  if (failure instanceof KafkaError) return `${failure.message}. ${loginAdvice(failure, listener)}`;
+  if (isCertificateError(failure)) return certificateAdvice(failure, address);
+  if (!(failure instanceof ConnectionError) || NETWORK_CODE.test(systemCode(failure) ?? '')) return undefined;
+  // A node that is silent has closed nothing, and its log has no reason.
+  if (failure.isConnectTimeout || failure.isUnanswered) return undefined;
+  if (failure.received !== undefined) return whatAnswered(failure);
+  if (protocol === 'PLAINTEXT') return undefined;
+  return (
+    `it closed the connection. Its log has the reason. Usually it does not trust this node's certificate ` +
+    `(ssl.truststore.* there), or its listener has another protocol in listener.security.protocol.map.`
+  );
+}
+
+function loginAdvice({ error, message }: KafkaError, listener: string): string {
+  switch (error) {
+    case 'SASL_AUTHENTICATION_FAILED':
+      if (message.includes('OAUTHBEARER'))
+        return 'Correct sasl.oauthbearer.… here; the log of the other node says why it refuses a token.';
+      return `Correct username and password in ${listenerPrefix(listener)}….sasl.jaas.config here, or make the user there.`;
+    case 'UNSUPPORTED_SASL_MECHANISM':
+      return 'All nodes need the same sasl.mechanism.inter.broker.protocol and sasl.mechanism.controller.protocol.';
+    case 'ILLEGAL_SASL_STATE':
+    case 'UNSUPPORTED_VERSION':
+      return `The listener does not ask for SASL there. All nodes need the same listener.security.protocol.map.`;
+    default:
+      return 'Its log has the reason.';
+  }
+}

@@ -1,0 +1,59 @@
+import { KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
+import { isLoopback } from '../../../common/net/address.ts';
+import { ConnectionError } from '../../../common/net/client-socket.ts';
+import {
+  NodeDownError,
+  type Peer,
+  type RaftApi,
+  type RaftNetwork,
+  type RequestOf,
+  type ResponseOf,
+} from '../../raft/messages.ts';
+import { exchanges } from '../../raft/wire.ts';
+import type { NodeClient } from './node-client.ts';
+
+/** Sends the quorum's messages as Kafka's requests. */
+export class QuorumNetwork implements RaftNetwork {
+  readonly #nodes: NodeClient;
+  readonly #listenerName: string;
+  readonly #ownHost: string | undefined;
+
+  /**
+   * @param listenerName the listener that voters use among each other
+   * @param ownHost stands for `localhost` in the addresses of voters. When a cluster on one machine opens to others, its
+   * voters need a leader before they can store their new addresses.
+   */
+  constructor(nodes: NodeClient, listenerName: string, ownHost?: string) {
+    this.#ownHost = ownHost;
+    this.#nodes = nodes;
+    this.#listenerName = listenerName;
+  }
+
+  /** Rejects with a `KafkaError`: NETWORK_EXCEPTION (see `NodeDownError`), REQUEST_TIMED_OUT, UNSUPPORTED_VERSION. */
+  async send<A extends RaftApi>(peer: Peer, api: A, request: RequestOf<A>): Promise<ResponseOf<A>> {
+    const exchange = exchanges[api];
+    try {
+      const answer = await this.#nodes.send(
+        this.#reachable(peer),
+        [exchange.request, exchange.response],
+        exchange.encode(request),
+      );
+      return exchange.decode(answer, this.#listenerName);
+    } catch (failure) {
+      if (!(failure instanceof ConnectionError)) throw toKafkaError(failure);
+      if (failure.isRefused) throw new NodeDownError(failure.message, { cause: failure });
+      throw new KafkaError('NETWORK_EXCEPTION', failure.message, { cause: failure });
+    }
+  }
+
+  #reachable(peer: Peer): Peer {
+    const host = this.#ownHost;
+    if (host === undefined || isLoopback(host)) return peer;
+    return { ...peer, endpoints: peer.endpoints.map((at) => (isLoopback(at.host) ? { ...at, host } : at)) };
+  }
+
+  /** Closes all connections. Pending and later requests are rejected. */
+  close(): void {
+    this.#nodes.close();
+  }
+}

@@ -1,0 +1,74 @@
+/**
+ * Requests of users that this node has authenticated. Other nodes cannot authenticate them again, so the requests are in
+ * envelopes that name the user, whose ACLs then apply (KIP-590).
+ */
+import { ErrorCode, errorName, KafkaError } from '../../../../protocol/errors.ts';
+import { decodeResponse, encodeRequest } from '../../../../protocol/frames.ts';
+import { envelopeRequest, envelopeResponse } from '../../../../protocol/schema/58-envelope.ts';
+import type { Decoded, Encodable, Message } from '../../../../protocol/schema/table.ts';
+import type { Api, SendOptions } from '../../../client/broker-connection.ts';
+import type { BrokerLink } from '../../../client/connection-pool.ts';
+import { addressBytes } from '../../../common/platform/network/ip-address.ts';
+import { encodePrincipal, type Principal } from '../../security/principal.ts';
+
+export const ENVELOPE = [envelopeRequest, envelopeResponse] as const;
+
+export interface User {
+  readonly clientId: string | null;
+  readonly principal: Principal;
+  /** The address of the user's client, as Java writes it: `/192.0.2.7`. ACLs can depend on it. */
+  readonly clientHost: string;
+}
+
+export function envelopeOf<Req extends Message>(
+  request: Req,
+  body: Encodable<Req>,
+  user: User & { readonly apiVersion: number; readonly correlationId: number },
+): Encodable<typeof envelopeRequest> {
+  return {
+    requestData: encodeRequest(request, user, body),
+    requestPrincipal: encodePrincipal(user.principal),
+    clientHostAddress: addressBytes(user.clientHost.slice(1)),
+  };
+}
+
+/** A connection to another broker on which a user sends requests. */
+export class UserLink implements BrokerLink {
+  readonly #connection: BrokerLink;
+  readonly #user: User;
+  #correlationId = 0;
+
+  constructor(connection: BrokerLink, user: User) {
+    this.#connection = connection;
+    this.#user = user;
+  }
+
+  get isClosed(): boolean {
+    return this.#connection.isClosed;
+  }
+
+  versionOf(request: Message, maxVersion?: number): number | undefined {
+    return this.#connection.versionOf(request, maxVersion);
+  }
+
+  async send<Req extends Message, Res extends Message>(
+    [request, response]: Api<Req, Res>,
+    body: Encodable<Req>,
+    { maxVersion, ...options }: SendOptions = {},
+  ): Promise<Decoded<Res>> {
+    const apiVersion = this.versionOf(request, maxVersion);
+    if (apiVersion === undefined) throw new KafkaError('UNSUPPORTED_VERSION', `${request.name} is not served`);
+    this.#correlationId = (this.#correlationId + 1) | 0;
+    const envelope = envelopeOf(request, body, { ...this.#user, apiVersion, correlationId: this.#correlationId });
+    const { errorCode, responseData } = await this.#connection.send(ENVELOPE, envelope, options);
+    if (errorCode === ErrorCode.NONE && responseData !== null) {
+      return decodeResponse(response, apiVersion, responseData);
+    }
+    const cause = new KafkaError(errorName(errorCode), 'the other broker refused the envelope');
+    throw new KafkaError('BROKER_NOT_AVAILABLE', `${request.name} could not be sent to another broker`, { cause });
+  }
+
+  close(): void {
+    this.#connection.close();
+  }
+}

@@ -1,0 +1,36 @@
+import type { Scheduler } from '../../common/async/scheduler.ts';
+import type { BufferPool } from '../../common/collections/buffer-pool.ts';
+import type { Clock } from '../../common/platform/clock.ts';
+import type { FileSystem } from '../../common/platform/files/file-system.ts';
+import type { LoggerLevels } from '../../common/platform/logging/logger-levels.ts';
+import type { Network } from '../../common/platform/network/network.ts';
+import type { Random } from '../../common/platform/random.ts';
+import type { Executor } from '../../common/platform/workers/executor.ts';
+import type { Sandbox } from '../../common/platform/workers/sandbox.ts';
+import type { BrokerConfig } from '../config/broker-config.ts';
+import type { DiskRoom } from '../log/directories/disk-space.ts';
+import type { ConfigView } from './config/config-view.ts';
+import type { NodeConnections } from './peers/node-connections.ts';
+
+/** The services for creating the broker's parts. */
+export interface BrokerPorts {
+  /** The initial configuration. */
+  readonly config: BrokerConfig;
+  /** The effective configuration. */
+  readonly view: ConfigView;
+  readonly loggers: LoggerLevels;
+  readonly fs: FileSystem;
+  /** The free space of each usable log dir and of the metadata's dir, by path. */
+  readonly rooms: ReadonlyMap<string, DiskRoom>;
+  readonly clock: Clock;
+  readonly scheduler: Scheduler;
+  readonly random: Random;
+  readonly network: Network;
+  /** Connections to other nodes. */
+  readonly nodeConnections: NodeConnections;
+  readonly executor: Executor;
+  readonly sandbox: Sandbox;
+  readonly buffers: BufferPool;
+  /** The broker can no longer work. Logs the reason. */
+  readonly onFatal: (failure: Error) => void;
+}

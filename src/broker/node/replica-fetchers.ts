@@ -1,0 +1,90 @@
+/** Followers on this broker fetch from other brokers over the listener for brokers. */
+import { errorName, KafkaError } from '../../../protocol/errors.ts';
+import { fetchRequest, fetchResponse } from '../../../protocol/schema/01-fetch.ts';
+import { listOffsetsRequest, listOffsetsResponse } from '../../../protocol/schema/02-list-offsets.ts';
+import {
+  offsetForLeaderEpochRequest,
+  offsetForLeaderEpochResponse,
+} from '../../../protocol/schema/23-offset-for-leader-epoch.ts';
+import type { BrokerLifecycle } from '../metadata/broker-lifecycle.ts';
+import { Fetchers } from '../replication/fetching/fetchers.ts';
+import type { Partition } from '../replication/partition.ts';
+import type { ReplicaManager } from '../replication/replica-manager.ts';
+import type { BrokerClient } from './peers/broker-client.ts';
+import type { BrokerPorts } from './ports.ts';
+
+const FETCH = [fetchRequest, fetchResponse] as const;
+const LIST_OFFSETS = [listOffsetsRequest, listOffsetsResponse] as const;
+const END_OF_EPOCH = [offsetForLeaderEpochRequest, offsetForLeaderEpochResponse] as const;
+const LATEST = -1n;
+const EARLIEST = -2n;
+const EARLIEST_LOCAL = -4n;
+const EARLIEST_PENDING_UPLOAD = -6n;
+
+/** Call it when the broker is registered. */
+export function openFetchers(
+  { config, view, clock, loggers, buffers }: Pick<BrokerPorts, 'config' | 'view' | 'clock' | 'loggers' | 'buffers'>,
+  {
+    brokerClient,
+    replicas,
+    life,
+  }: { brokerClient: BrokerClient; replicas: ReplicaManager; life: Pick<BrokerLifecycle, 'epoch'> },
+): Fetchers {
+  const { nodeId } = config;
+  const offsetOf = async (leaderId: number, partition: Partition, leaderEpoch: number, timestamp: bigint) => {
+    const { topic: name, partition: partitionIndex } = partition.topicPartition;
+    const wanted = { partitionIndex, currentLeaderEpoch: leaderEpoch, timestamp };
+    const request = { replicaId: nodeId, topics: [{ name, partitions: [wanted] }] };
+    const { topics } = await brokerClient.send(leaderId, LIST_OFFSETS, request);
+    const { errorCode, offset } = topics[0]!.partitions[0]!;
+    if (errorCode === 0) return offset;
+    throw new KafkaError(errorName(errorCode), `ListOffsets for ${partition.name} failed at its leader`);
+  };
+  const endOfEpoch = async (leaderId: number, of: Partition, currentLeaderEpoch: number, leaderEpoch: number) => {
+    const { topic, partition } = of.topicPartition;
+    const request = {
+      replicaId: nodeId,
+      topics: [{ topic, partitions: [{ partition, currentLeaderEpoch, leaderEpoch }] }],
+    };
+    const answer = (await brokerClient.send(leaderId, END_OF_EPOCH, request)).topics[0]!.partitions[0]!;
+    if (answer.errorCode === 0) return answer;
+    throw new KafkaError(errorName(answer.errorCode), `OffsetForLeaderEpoch for ${of.name} failed at its leader`);
+  };
+  return new Fetchers({
+    replicas,
+    clock,
+    localBrokerId: nodeId,
+    brokerEpoch: () => life.epoch,
+    logger: loggers.named('samsa.replication'),
+    // All records of an answer lie in the same memory.
+    release: (records) => buffers.release(records),
+    fetchersPerLeader: () => view.current().numReplicaFetchers,
+    limits: {
+      maxWaitMs: config.replicaFetchWaitMaxMs,
+      minBytes: config.replicaFetchMinBytes,
+      maxBytes: config.replicaFetchResponseMaxBytes,
+      partitionMaxBytes: config.replicaFetchMaxBytes,
+      maxBackoffMs: config.replicaFetchBackoffMs,
+    },
+    connect: (leaderId, fetcher) => ({
+      fetch: (request) => brokerClient.send(leaderId, FETCH, request, `fetcher ${fetcher}`),
+      leaderLog: async (partition, leaderEpoch) => {
+        const [logStartOffset, logEndOffset] = await Promise.all(
+          [EARLIEST, LATEST].map((timestamp) => offsetOf(leaderId, partition, leaderEpoch, timestamp)),
+        );
+        return { logStartOffset: logStartOffset!, logEndOffset: logEndOffset! };
+      },
+      tieredLeader: async (partition, leaderEpoch) => {
+        const ask = (timestamp: bigint): Promise<number> => offsetOf(leaderId, partition, leaderEpoch, timestamp);
+        // An empty replica copies only what is not in the store yet (KIP-1023).
+        const { logStartOffset, logEndOffset } = partition.log;
+        const skipsAll = view.current().followerFetchLastTieredOffsetEnable && logStartOffset === logEndOffset;
+        return {
+          logStartOffset: await ask(EARLIEST),
+          firstOffset: Math.max(await ask(EARLIEST_LOCAL), skipsAll ? await ask(EARLIEST_PENDING_UPLOAD) : -1),
+          endOfEpoch: (epoch) => endOfEpoch(leaderId, partition, leaderEpoch, epoch),
+        };
+      },
+    }),
+  });
+}

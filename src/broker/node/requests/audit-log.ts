@@ -1,0 +1,156 @@
+/** Logs refused and administrative requests as `samsa.audit`: the user, the address, and the ACLs that decided. */
+import { ErrorCode, type ErrorName, errorName } from '../../../../protocol/errors.ts';
+import type { Clock } from '../../../common/platform/clock.ts';
+import type { Logger } from '../../../common/platform/logging/logger.ts';
+import { RepeatedWarnings } from '../../../common/platform/logging/repeated-warnings.ts';
+import type { Handler } from '../../handlers/handler.ts';
+import type { RequestContext } from '../../handlers/request-context.ts';
+import { AclOperation, AclPermission, PatternType, ResourceType } from '../../metadata/image/acls.ts';
+import type { AccessDecision, Requester } from '../../security/authorizer.ts';
+import { principalName } from '../../security/principal.ts';
+import { apiName } from '../metrics/request-stats.ts';
+
+/** Fields of requests that say what is changed. Values of configs, passwords and tokens are not among them. */
+const NAMING_FIELDS: ReadonlySet<string> = new Set([
+  ...['name', 'topic', 'topicName', 'topicNames', 'resourceName', 'resourceNameFilter', 'entityName', 'key', 'feature'],
+  ...[
+    'groupId',
+    'groupsNames',
+    'principal',
+    'principalFilter',
+    'ownerPrincipalName',
+    'brokerId',
+    'controllerId',
+    'voterId',
+  ],
+]);
+/** Takes about half a millisecond. */
+const VALUES_PER_STEP = 2000;
+/** Limits for what a client can make the broker write. */
+const MOST_NAMES = 50;
+const MOST_NAME_CHARS = 255;
+
+export class AuditLog {
+  readonly #logger: Logger;
+  readonly #warnings: RepeatedWarnings;
+  readonly #changesLevel: 'info' | 'debug';
+
+  /** @param enforcesAcls without them, changes are logged only at level DEBUG */
+  constructor(logger: Logger, clock: Clock, enforcesAcls: boolean) {
+    this.#logger = logger;
+    this.#warnings = new RepeatedWarnings(clock);
+    this.#changesLevel = enforcesAcls ? 'info' : 'debug';
+  }
+
+  /**
+   * Call it with the answer of each request that has `decisions`. Resources that are only left out of a list do not count
+   * as refused. Yields only if the request or the answer is large.
+   * @param answer null if the connection is closed instead
+   * @param isChange whether this node has served an administrative request
+   */
+  *answered(
+    handler: Pick<Handler, 'request'>,
+    request: object,
+    context: RequestContext,
+    answer: object | null,
+    isChange: boolean,
+  ): Generator<undefined, void> {
+    const decisions = context.decisions ?? [];
+    const refusals = decisions.filter(({ isAllowed }) => !isAllowed);
+    if (!isChange && refusals.length === 0) return;
+    const errors = yield* errorsIn(answer);
+    const isRefused =
+      refusals.length > 0 && (answer === null || errors.some((error) => error.endsWith('_AUTHORIZATION_FAILED')));
+    if (!isRefused && !isChange) return;
+    const api = apiName(handler.request.name);
+    const { clientId, listenerName: listener } = context;
+    const [user, address] = [principalName(context.principal), context.clientHost.slice(1)];
+    const names = isChange ? yield* namesIn(request) : undefined;
+    const allowed = decisions.findLast(({ isAllowed }) => isAllowed);
+    const fields = {
+      api,
+      user,
+      address,
+      listener,
+      clientId: cut(clientId),
+      names,
+      errors,
+      decisions: decisions.filter(({ isAllowed }) => isAllowed || isRefused).map(described),
+    };
+    const message = `${api}${names === undefined ? '' : ` ${JSON.stringify(names)}`} of ${user} at ${address}`;
+    if (!isRefused) {
+      const outcome = [...(allowed === undefined ? [] : [described(allowed)]), ...errors].join('; ');
+      this.#logger[this.#changesLevel](fields, outcome === '' ? message : `${message}: ${outcome}`);
+      return;
+    }
+    const refusal = `${message} is refused: ${described(refusals.at(-1)!)}`;
+    // A request that was refused as a whole has changed nothing, and clients repeat it many times a second.
+    if (isChange && allowed !== undefined) this.#logger.warn(fields, refusal);
+    else this.#warnings.warn(refusal, (leftOut) => this.#logger.warn({ ...fields, leftOut }, refusal));
+  }
+
+  /**
+   * Logs the refusal of an HTTP route that asks the authorizer itself, and sends no Kafka request.
+   * @param route for instance `GET /metrics`
+   */
+  refusedRoute(route: string, { principal, host: address }: Requester, decision: AccessDecision): void {
+    const user = principalName(principal);
+    const fields = { api: route, user, address, decisions: [described(decision)] };
+    const refusal = `${route} of ${user} at ${address} is refused: ${described(decision)}`;
+    this.#warnings.warn(refusal, (leftOut) => this.#logger.warn({ ...fields, leftOut }, refusal));
+  }
+}
+
+function described({ isAllowed, operation, resourceType, name, by }: AccessDecision): string {
+  const what = `${nameOf(AclOperation, operation)} on ${nameOf(ResourceType, resourceType)} ${JSON.stringify(cut(name))}`;
+  if (by === 'no ACL')
+    return isAllowed ? `${what} is allowed by allow.everyone.if.no.acl.found` : `no ACL allows ${what}`;
+  const pattern =
+    by === 'super.users' ? '' : `${nameOf(PatternType, by.patternType)} ${JSON.stringify(by.resourceName)}`;
+  const rule =
+    by === 'super.users'
+      ? by
+      : `the ACL ${nameOf(AclPermission, by.permissionType)} ${by.principal} from ${by.host} ${nameOf(AclOperation, by.operation)} on ${pattern}`;
+  return `${what} is ${isAllowed ? 'allowed' : 'denied'} by ${rule}`;
+}
+
+function nameOf(codes: Readonly<Record<string, number>>, code: number): string | undefined {
+  return Object.keys(codes).find((name) => codes[name] === code);
+}
+
+function cut(text: string): string {
+  return text.slice(0, MOST_NAME_CHARS);
+}
+
+function* errorsIn(answer: object | null): Generator<undefined, ErrorName[]> {
+  const codes = new Set<number>();
+  yield* forEachField(answer, (field, value) => {
+    if (typeof value === 'number' && /^errorCode$|ErrorCode$/.test(field) && field !== 'topicConfigErrorCode')
+      codes.add(value);
+  });
+  codes.delete(ErrorCode.NONE);
+  return Array.from(codes, (code) => errorName(code));
+}
+
+function* namesIn(request: object): Generator<undefined, string[]> {
+  const names = new Set<string>();
+  yield* forEachField(request, (field, value) => {
+    if (NAMING_FIELDS.has(field) && value !== null && names.size < MOST_NAMES) names.add(cut(String(value)));
+  });
+  return [...names];
+}
+
+/** Visits the plain values of a message, and yields from time to time. Entries of an array have the field of the array. */
+function* forEachField(message: unknown, visit: (field: string, value: unknown) => void): Generator<undefined, void> {
+  let visited = 0;
+  function* enter(field: string, value: object): Generator<undefined, void> {
+    for (const [key, inner] of Array.isArray(value) ? value.entries() : Object.entries(value)) {
+      const name = typeof key === 'number' ? field : key;
+      if (++visited % VALUES_PER_STEP === 0) yield;
+      if (typeof inner !== 'object' || inner === null) visit(name, inner);
+      // Fetched records are bytes, or regions of files.
+      else if (name !== 'records' && !ArrayBuffer.isView(inner)) yield* enter(name, inner);
+    }
+  }
+  yield* enter('', Object(message));
+}

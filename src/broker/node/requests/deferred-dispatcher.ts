@@ -1,0 +1,35 @@
+import type { AnswerTurn, Connection, FrameHandler } from '../../../common/net/connection.ts';
+
+/** Returns undefined for requests that have to wait. */
+export type EarlyHandler = (...request: Parameters<FrameHandler>) => ReturnType<FrameHandler> | undefined;
+
+/** Dispatches requests in order. They wait until the node is ready. */
+export class DeferredDispatcher {
+  /** Answers some requests before the node is ready. */
+  early: EarlyHandler | undefined;
+  readonly #ready: Promise<void>;
+  #resolveReady: () => void = () => {};
+  #dispatch: FrameHandler | undefined;
+
+  constructor() {
+    this.#ready = new Promise((resolve) => {
+      this.#resolveReady = resolve;
+    });
+  }
+
+  dispatch(frame: Buffer, connection: Connection, turn: AnswerTurn): ReturnType<FrameHandler> {
+    if (this.#dispatch !== undefined) return this.#dispatch(frame, connection, turn);
+    const answer = this.early?.(frame, connection, turn);
+    if (answer !== undefined) return answer;
+    return this.#ready.then(() => this.#dispatch!(frame, connection, turn));
+  }
+
+  get isReady(): boolean {
+    return this.#dispatch !== undefined;
+  }
+
+  start(dispatch: FrameHandler): void {
+    this.#dispatch = dispatch;
+    this.#resolveReady();
+  }
+}

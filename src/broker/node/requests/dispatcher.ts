@@ -1,0 +1,276 @@
+import { codec } from '../../../../protocol/codec.ts';
+import { ErrorCode, KafkaError } from '../../../../protocol/errors.ts';
+import { decodeRequestHeader, encodeResponseHeader, type RequestHeader } from '../../../../protocol/headers.ts';
+import { apiVersionsResponse } from '../../../../protocol/schema/18-api-versions.ts';
+import { type Message, type VersionRange, versionRange } from '../../../../protocol/schema/table.ts';
+import { DecodeError } from '../../../../protocol/wire/decode-error.ts';
+import type { MessagePart } from '../../../../protocol/wire/message-part.ts';
+import { NameCache } from '../../../../protocol/wire/name-cache.ts';
+import { Reader } from '../../../../protocol/wire/reader.ts';
+import { Writer } from '../../../../protocol/wire/writer.ts';
+import type { AnswerTurn, Connection, FrameAnswer, FrameHandler } from '../../../common/net/connection.ts';
+import type { BrokerContext, ServedApi, ServingContext } from '../../handlers/context.ts';
+import { CloseConnection, type Handler } from '../../handlers/handler.ts';
+import { contextWithin, type RequestContext } from '../../handlers/request-context.ts';
+import { isForwardable } from '../../handlers/table.ts';
+import type { RequestStats } from '../metrics/request-stats.ts';
+import { ConnectionRequestContext, type PrincipalOf } from './request-context.ts';
+import { type Request, RunningRequest, Served } from './running-request.ts';
+
+/** Requests with more array elements are served one after another. They can take a few hundred megabytes each. */
+const HUGE_ELEMENTS = 50_000;
+/** Smaller requests seldom have so many. */
+const HUGE_BYTES = 1024 * 1024;
+
+/** A request on its way to its handler. */
+export interface Intercepted<Context = BrokerContext> {
+  readonly handler: Pick<Handler, 'request' | 'response'>;
+  readonly request: object;
+  readonly context: RequestContext;
+  readonly broker: Context;
+  /**
+   * Called in order when the request was served, before its answer is sent. They can delay the answer, replace it or
+   * close the connection, as an `Interceptor` can.
+   */
+  readonly afterwards: (() => Promise<void> | undefined)[];
+}
+
+/**
+ * Returns undefined to continue at once, or a promise that delays the request. If it throws or rejects, a `KafkaError`
+ * becomes the answer, and a `CloseConnection` closes the connection.
+ */
+export type Interceptor<Context = BrokerContext> = (intercepted: Intercepted<Context>) => Promise<void> | undefined;
+
+type HandlerOf<Context extends ServingContext> = Handler<Message, Message, Context>;
+
+/** Excludes the latest version while Kafka marks it as unstable. */
+function servedVersions({ request }: Pick<Handler, 'request'>): VersionRange {
+  const { low, high } = versionRange(request.versions);
+  return { low, high: request.latestVersionUnstable === true ? high - 1 : high };
+}
+
+/** The APIs that ApiVersions lists for these handlers. */
+export function servedApis(handlers: readonly Pick<Handler, 'request' | 'isAdvertised'>[]): ServedApi[] {
+  return handlers.map((handler) => {
+    const { low, high } = servedVersions(handler);
+    const { request, isAdvertised } = handler;
+    return { apiKey: request.apiKey!, minVersion: low, maxVersion: high, isAdvertised };
+  });
+}
+
+/**
+ * Processes a frame: header, handler, body, answer. As in Kafka, invalid frames and unsupported requests close the
+ * connection. Only ApiVersions is answered at any version.
+ */
+export class Dispatcher<Context extends ServingContext> {
+  readonly #byKey: (Served<Context> | undefined)[] = [];
+  readonly #names = new NameCache();
+  readonly #broker: Context;
+  readonly #stats: RequestStats;
+  readonly #principalOf: PrincipalOf;
+  readonly #intercept: Interceptor<Context> | undefined;
+  /** Settles when the last huge request was answered. */
+  #lastHuge: Promise<unknown> = Promise.resolve();
+
+  constructor(
+    handlers: readonly HandlerOf<Context>[],
+    broker: Context,
+    stats: RequestStats,
+    principalOf: PrincipalOf,
+    intercept?: Interceptor<Context> | undefined,
+  ) {
+    this.#broker = broker;
+    this.#stats = stats;
+    this.#principalOf = principalOf;
+    this.#intercept = intercept;
+    for (const handler of handlers) {
+      const versions = servedVersions(handler);
+      const { name, apiKey } = handler.request;
+      this.#byKey[apiKey!] = new Served(handler, versions, stats.of(name, versions.high));
+    }
+  }
+
+  /**
+   * Must be called in order of arrival. Throws or rejects to close the connection. With a `failure` the request is not
+   * served but answered with that error.
+   */
+  dispatch(frame: Buffer, connection: Connection, turn: AnswerTurn, failure?: KafkaError): ReturnType<FrameHandler> {
+    const apiKey = frame.length >= 2 ? frame.readInt16BE(0) : -1;
+    const served = this.#byKey[apiKey];
+    if (served === undefined) throw new CloseConnection(`request with API key ${apiKey}, which is not served here`);
+    const { handler, versions } = served;
+    const { header, body } = decodeRequestHeader(frame, handler.request, this.#names);
+    if (header.apiVersion < versions.low || header.apiVersion > versions.high) {
+      if (apiKey === apiVersionsResponse.apiKey) return this.#unsupportedApiVersions(header.correlationId, failure);
+      throw new CloseConnection(`${handler.request.name} version ${header.apiVersion}, which is not served here`);
+    }
+    const start = body.position;
+    const request = served.decode(header.apiVersion, body);
+    failure ??= this.#limitError(body);
+    if (request === undefined) {
+      turn.holdNext();
+      const mayBeHuge = frame.length > HUGE_BYTES || body.elementsLeft < -HUGE_ELEMENTS;
+      return this.#serveLarge(served, header, new Reader(frame, start), mayBeHuge, connection, turn, failure);
+    }
+    return this.#serve(served, header, request, 0, frame, connection, turn, failure);
+  }
+
+  /** @param elements the number of the request's array elements if there are many, otherwise 0 */
+  #serve(
+    served: Served<Context>,
+    header: RequestHeader,
+    request: Request,
+    elements: number,
+    frame: Buffer,
+    connection: Connection,
+    turn: AnswerTurn,
+    failure: KafkaError | undefined,
+  ): ReturnType<FrameHandler> {
+    const { handler, stats } = served;
+    stats.requests[header.apiVersion]!++;
+    const context = new ConnectionRequestContext(header, connection, turn, this.#stats, this.#principalOf);
+    // Before a login everybody is ANONYMOUS. With that user's quota, a stranger could slow down the logins of all others.
+    const isLoggingIn = context.session.sasl?.isComplete === false;
+    context.quota = isLoggingIn ? null : (this.#broker.quotas?.begin(context, frame.length) ?? null);
+    this.#stats.began(stats, context);
+    const running = new RunningRequest(served, header, request, elements, context, frame, this.#broker, this.#stats);
+    if (failure !== undefined) return running.failed(failure);
+    if (this.#intercept === undefined) return running.serve();
+    const afterwards: Intercepted['afterwards'] = [];
+    const serve = (): ReturnType<FrameHandler> =>
+      afterwards.length === 0 ? running.serve() : answerAfter(running, afterwards);
+    try {
+      const held = this.#intercept({ handler, request, context, broker: this.#broker, afterwards });
+      if (held === undefined) return serve();
+      context.quota?.suspend();
+      return held.then(serve, (failure) => running.failed(failure));
+    } catch (failure) {
+      return running.failed(failure);
+    }
+  }
+
+  async #serveLarge(
+    served: Served<Context>,
+    header: RequestHeader,
+    body: Reader,
+    mayBeHuge: boolean,
+    connection: Connection,
+    turn: AnswerTurn,
+    failure: KafkaError | undefined,
+  ): Promise<FrameAnswer> {
+    const leaveLine = mayBeHuge ? await this.#joinLine(turn) : () => {};
+    try {
+      const { request, elements } = await this.#decodeLarge(served, header, body);
+      // A Fetch may wait for records.
+      if (elements <= HUGE_ELEMENTS) leaveLine();
+      failure ??= this.#limitError(body);
+      return await this.#serve(served, header, request, elements, body.buffer, connection, turn, failure);
+    } finally {
+      leaveLine();
+    }
+  }
+
+  /** Resolves when the earlier huge requests were answered. Call the result to let the next one begin. */
+  async #joinLine(turn: AnswerTurn): Promise<() => void> {
+    // Other requests do not wait for a client that does not read its earlier answers.
+    await turn.comes();
+    const earlier = this.#lastHuge;
+    let leave = () => {};
+    this.#lastHuge = new Promise<void>((resolve) => {
+      leave = resolve;
+    });
+    await earlier;
+    return leave;
+  }
+
+  async #decodeLarge(served: Served<Context>, { apiVersion }: RequestHeader, body: Reader) {
+    const { elementsLeft } = body;
+    const request = await served.decodeInSlices(apiVersion, body, this.#broker.scheduler.slices());
+    return { request, elements: elementsLeft - body.elementsLeft };
+  }
+
+  /** The error for a request that exceeds a limit of `request-limits.ts`. Logged, since many responses have no message. */
+  #limitError({ violation }: Reader): KafkaError | undefined {
+    if (violation === undefined) return undefined;
+    const { warnings, logger } = this.#broker;
+    warnings.warn('request limit', (leftOut) => logger.warn({ leftOut }, `invalid request: ${violation}`));
+    return new KafkaError('INVALID_REQUEST', violation);
+  }
+
+  /** `context` is that of the envelope, with the client's principal and host. */
+  async dispatchForwarded(frame: Buffer, envelope: RequestContext): Promise<readonly MessagePart[]> {
+    const apiKey = frame.length >= 2 ? frame.readInt16BE(0) : -1;
+    if (isForwardable(apiKey, this.#broker.listenerType) === false) {
+      throw new KafkaError('INVALID_REQUEST', `API ${apiKey} is not enabled or is not eligible for forwarding`);
+    }
+    const served = this.#byKey[apiKey];
+    // Not INVALID_REQUEST, which would mean that the envelope is invalid.
+    if (served === undefined) throw new KafkaError('UNSUPPORTED_VERSION', 'the envelope contains no request');
+    const { handler, versions } = served;
+    let header: RequestHeader;
+    let request: Request | undefined;
+    let elements = 0;
+    let refusal: KafkaError | undefined;
+    try {
+      const decoded = decodeRequestHeader(frame, handler.request);
+      header = decoded.header;
+      if (header.apiVersion < versions.low || header.apiVersion > versions.high) {
+        throw new DecodeError(`${handler.request.name} version ${header.apiVersion}, which is not served here`);
+      }
+      const start = decoded.body.position;
+      request = served.decode(header.apiVersion, decoded.body);
+      refusal = this.#limitError(decoded.body);
+      if (request === undefined) {
+        const body = new Reader(frame, start);
+        ({ request, elements } = await this.#decodeLarge(served, header, body));
+        refusal ??= this.#limitError(body);
+      }
+    } catch (cause) {
+      throw new KafkaError('UNSUPPORTED_VERSION', 'the request in the envelope cannot be read', { cause });
+    }
+    const { apiVersion, correlationId, clientId } = header;
+    // The request was counted and timed on the broker that received it.
+    const startedMs = Number.NaN;
+    // The connection is shared with other clients. The broker that forwards the answer pauses the right one.
+    const client = { principal: envelope.principal, clientId: clientId ?? '', pause: () => {} };
+    const quota = this.#broker.quotas?.begin(client, frame.length) ?? null;
+    const context = contextWithin(envelope, { apiVersion, correlationId, clientId: client.clientId, startedMs, quota });
+    const running = new RunningRequest(served, header, request, elements, context, frame, this.#broker, this.#stats);
+    try {
+      if (refusal !== undefined) throw refusal;
+      return (await running.encode(await running.handle())) ?? [];
+    } catch (failure) {
+      // The forwarding broker finds the new controller. Its client does not notice.
+      if (failure instanceof KafkaError && failure.error === 'NOT_CONTROLLER') throw failure;
+      return (await running.failed(failure)) ?? [];
+    }
+  }
+
+  /**
+   * KIP-511: answers with version 0, an error, and the supported versions of ApiVersions, so that the client can retry.
+   */
+  #unsupportedApiVersions(correlationId: number, failure: KafkaError | undefined): FrameAnswer {
+    const { apiKey, versions } = apiVersionsResponse;
+    const { low, high } = versionRange(versions);
+    const apiKeys = failure === undefined ? [{ apiKey, minVersion: low, maxVersion: high }] : [];
+    const errorCode = failure?.errorCode ?? ErrorCode.UNSUPPORTED_VERSION;
+    const writer = new Writer();
+    encodeResponseHeader(apiVersionsResponse, 0, correlationId, writer);
+    codec(apiVersionsResponse, 0).encode({ errorCode, apiKeys }, writer);
+    return writer.buffers();
+  }
+}
+
+/** Serves the request, and answers it after the steps in `afterwards`. */
+async function answerAfter<Context extends ServingContext>(
+  running: RunningRequest<Context>,
+  afterwards: Intercepted['afterwards'],
+): Promise<FrameAnswer> {
+  const answer = await running.serve();
+  try {
+    for (const step of afterwards) await step();
+  } catch (failure) {
+    return running.failed(failure);
+  }
+  return answer;
+}

@@ -1,0 +1,159 @@
+/**
+ * Requests with thousands of elements. They are decoded, handled and encoded in slices, so that other clients are served
+ * in between (ADR 0031). All other requests only pay for a comparison.
+ */
+import { ErrorCode, KafkaError } from '../../../../protocol/errors.ts';
+import type { Message } from '../../../../protocol/schema/table.ts';
+import type { Slices } from '../../../common/async/scheduler.ts';
+import type { ServingContext } from '../../handlers/context.ts';
+import type { Handler, Pieces } from '../../handlers/handler.ts';
+import type { RequestContext } from '../../handlers/request-context.ts';
+import { isForController } from '../../handlers/table.ts';
+
+type Request = Parameters<Handler['handle']>[0];
+type Answer = object | null;
+
+/** Requests with more array elements are served in slices. */
+export const SMALL_REQUEST_ELEMENTS = 2_000;
+/** Answers with more array elements are encoded in slices. The others take less than a millisecond. */
+export const SMALL_ANSWER_ELEMENTS = 10_000;
+/**
+ * More elements are refused if the request changes the cluster's metadata. Kafka refuses changes that need more than
+ * 10,000 records.
+ */
+const MOST_ELEMENTS_OF_CHANGES = 50_000;
+/** More elements are refused if the request cannot be divided. */
+const MOST_ELEMENTS_UNDIVIDED = 100_000;
+/** The entries of a piece. Each takes a few microseconds at most. */
+const PIECE_ENTRIES = 500;
+
+/** Handles a request with many elements in pieces, if its API allows that. */
+export async function handleLarge<Context extends ServingContext>(
+  handler: Handler<Message, Message, Context>,
+  request: Request,
+  elements: number,
+  slices: Slices,
+  context: RequestContext,
+  broker: Context,
+): Promise<Answer> {
+  const pieces = handler.pieces?.filter(({ entries }) => arrayIn(request, entries[0]!).length > 0) ?? [];
+  const isDivided = pieces.length > 0 && elements >= (pieces[0]?.fromElements ?? 0);
+  const refusal = refusalOf(handler, elements, isDivided);
+  if (!isDivided) {
+    if (refusal !== undefined) throw refusal;
+    return handler.handle(request, context, broker);
+  }
+  const withoutEntries = Object.fromEntries(pieces.map(({ entries }) => [entries[0], []]));
+  let joined: Answer = null;
+  for (const each of pieces) {
+    const [field, ...inner] = each.entries;
+    for (const piece of divide(arrayIn(request, field!), inner)) {
+      if (slices.isOver) await slices.pause();
+      const part = { ...request, ...withoutEntries, [field!]: piece.entries };
+      const asked = each.prepare?.(part, piece.size / elements) ?? part;
+      const answer =
+        refusal === undefined
+          ? await answerOf(handler, asked, context, broker)
+          : handler.failed(asked, refusal, context);
+      // Without entries, the error concerns the whole request.
+      if (answer !== null && !(each.answers[0]! in answer)) return answer;
+      joined = joined === null || answer === null ? answer : join(joined, answer, each, piece.depth);
+    }
+  }
+  return joined;
+}
+
+function refusalOf(handler: Pick<Handler, 'forwarding'>, elements: number, isDivided: boolean): KafkaError | undefined {
+  const mostUndivided = isDivided ? Number.POSITIVE_INFINITY : MOST_ELEMENTS_UNDIVIDED;
+  const most = isForController(handler) ? MOST_ELEMENTS_OF_CHANGES : mostUndivided;
+  if (elements <= most) return undefined;
+  return new KafkaError(
+    'POLICY_VIOLATION',
+    `the request has ${elements} elements, which exceeds the limit of ${most}; send smaller requests`,
+  );
+}
+
+/** Earlier pieces may have taken effect, so a failure is the answer of its piece only. */
+async function answerOf<Context extends ServingContext>(
+  handler: Handler<Message, Message, Context>,
+  request: Request,
+  context: RequestContext,
+  broker: Context,
+): Promise<Answer> {
+  try {
+    return await handler.handle(request, context, broker);
+  } catch (failure) {
+    // A broker repeats the whole request if another node has become the active controller.
+    if (!(failure instanceof KafkaError) || failure.error === 'NOT_CONTROLLER') throw failure;
+    return handler.failed(request, failure, context);
+  }
+}
+
+interface Piece {
+  readonly entries: readonly unknown[];
+  /** The number of entries, including those in inner arrays. */
+  readonly size: number;
+  /** How many arrays deep the piece continues the last entry of the previous one. */
+  readonly depth: number;
+}
+
+/** Divides entries, and the entries in their inner arrays. */
+function* divide(entries: readonly unknown[], inner: Pieces['entries']): Generator<Piece> {
+  let piece: unknown[] = [];
+  let size = 0;
+  for (const entry of entries) {
+    const entrySize = sizeOf(entry, inner);
+    if (piece.length > 0 && size + entrySize > PIECE_ENTRIES) {
+      yield { entries: piece, size, depth: 0 };
+      piece = [];
+      size = 0;
+    }
+    if (entrySize <= PIECE_ENTRIES) {
+      piece.push(entry);
+      size += entrySize;
+      continue;
+    }
+    const [field, ...rest] = inner;
+    let isFirst = true;
+    for (const part of divide(arrayIn(entry, field!), rest)) {
+      const depth = isFirst ? 0 : part.depth + 1;
+      yield { entries: [{ ...Object(entry), [field!]: part.entries }], size: part.size, depth };
+      isFirst = false;
+    }
+  }
+  if (piece.length > 0) yield { entries: piece, size, depth: 0 };
+}
+
+function sizeOf(entry: unknown, [field, ...rest]: Pieces['entries']): number {
+  if (field === undefined) return 1;
+  const inner = arrayIn(entry, field);
+  return Math.max(
+    1,
+    rest.length === 0 ? inner.length : inner.reduce<number>((sum, each) => sum + sizeOf(each, rest), 0),
+  );
+}
+
+/** Adds the entries of `answer` to those of `joined`. An error of a continued entry concerns all of it. */
+function join(joined: object, answer: object, { answers: [field, ...inner] }: Pieces, depth: number): object {
+  append(arrayIn(joined, field!), arrayIn(answer, field!), inner, depth);
+  // The addresses of leaders, in answers to Produce and Fetch.
+  const endpoints = arrayIn(joined, 'nodeEndpoints');
+  const known = new Set(endpoints.map((each) => Object(each).nodeId));
+  endpoints.push(...arrayIn(answer, 'nodeEndpoints').filter((each) => !known.has(Object(each).nodeId)));
+  return joined;
+}
+
+function append(to: unknown[], more: readonly unknown[], [field, ...rest]: Pieces['answers'], depth: number): void {
+  const continues = depth > 0 && field !== undefined && to.length > 0;
+  if (continues) {
+    if ((Object(more[0]).errorCode ?? ErrorCode.NONE) !== ErrorCode.NONE) to[to.length - 1] = more[0];
+    else append(arrayIn(to.at(-1), field), arrayIn(more[0], field), rest, depth - 1);
+  }
+  for (let i = continues ? 1 : 0; i < more.length; i++) to.push(more[i]);
+}
+
+/** The array in a field; an empty one if there is none. */
+function arrayIn(struct: unknown, field: string): unknown[] {
+  const value: unknown = Object(struct)[field];
+  return Array.isArray(value) ? value : [];
+}

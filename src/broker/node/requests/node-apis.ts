@@ -1,0 +1,156 @@
+/**
+ * The APIs of a node: those of its controller listeners, which are served when the node takes part in the quorum, and
+ * those of its broker listeners. SASL listeners pass requests on only after authentication. Kafka's `ControllerApis` and
+ * `KafkaApis`.
+ */
+import { saslHandshakeRequest } from '../../../../protocol/schema/17-sasl-handshake.ts';
+import { apiVersionsRequest } from '../../../../protocol/schema/18-api-versions.ts';
+import { saslAuthenticateRequest } from '../../../../protocol/schema/36-sasl-authenticate.ts';
+import { describeQuorumRequest } from '../../../../protocol/schema/55-describe-quorum.ts';
+import { describeClusterRequest } from '../../../../protocol/schema/60-describe-cluster.ts';
+import type { ListenerType } from '../../../../protocol/schema/table.ts';
+import type { FrameHandler } from '../../../common/net/connection.ts';
+import type { Random } from '../../../common/platform/random.ts';
+import type { ControllerContext } from '../../handlers/context.ts';
+import { brokerHandlers, controllerHandlers } from '../../handlers/table.ts';
+import type { QuorumDescription } from '../../raft/messages.ts';
+import { ANONYMOUS } from '../../security/principal.ts';
+import type { MetadataCredentialsOptions } from '../../security/sasl/scram-credentials.ts';
+import type { ListenersTls } from '../config/listener-tls.ts';
+import { openSaslListeners } from '../config/listeners.ts';
+import { RequestStats } from '../metrics/request-stats.ts';
+import type { EarlyHandler } from './deferred-dispatcher.ts';
+import { Dispatcher, type Interceptor, servedApis } from './dispatcher.ts';
+import {
+  type BrokerParts,
+  brokerContext,
+  controllerContext,
+  type NodeParts,
+  newControllerContext,
+} from './handler-context.ts';
+import type { PrincipalOf } from './request-context.ts';
+import type { LoginCounts } from './sasl-listener.ts';
+
+export interface NodeApis {
+  /** For connections. */
+  readonly serve: FrameHandler;
+  /** For local clients, which need no login. */
+  readonly serveKnown: FrameHandler;
+  /** For the broker in the same process, which has the permissions of a broker. */
+  readonly serveBroker: FrameHandler;
+  /** For listeners with SASL. */
+  readonly logins: readonly LoginCounts[];
+}
+
+/** What the APIs of controllers and brokers have in common. */
+export interface ApisParts {
+  readonly stats: RequestStats;
+  readonly tls: ListenersTls | null;
+  /** Where logins look up SCRAM users and delegation tokens. */
+  readonly credentials: MetadataCredentialsOptions;
+}
+
+/** Neither ACLs nor quotas apply to a node's requests to itself, and they are not audited. */
+const AS_NODE = { authorizer: null, quotas: null, audit: null };
+
+export async function controllerApis(node: NodeParts, parts: ApisParts): Promise<NodeApis> {
+  const dispatcher = controllerDispatcher(node, parts);
+  // Requests from this process were counted when the client sent them.
+  const uncounted = { ...parts, stats: new RequestStats(node.clock) };
+  const ofBroker = controllerDispatcher({ ...node, ...AS_NODE }, uncounted, dispatcher);
+  return withAuthentication(node, parts, { dispatcher, ofBroker }, 'controller');
+}
+
+type BeforeMetadata = Omit<NodeParts, 'metadata' | 'authorizer' | 'quotas' | 'audit'>;
+
+/** All other requests wait. */
+const SERVED_WHILE_NEW: ReadonlySet<number | undefined> = new Set(
+  [
+    saslHandshakeRequest,
+    apiVersionsRequest,
+    saslAuthenticateRequest,
+    describeQuorumRequest,
+    describeClusterRequest,
+  ].map(({ apiKey }) => apiKey),
+);
+
+/** The APIs for other new controllers, while this one belongs to no cluster. */
+export async function newControllerApis(
+  node: BeforeMetadata,
+  { stats, tls, random }: Pick<ApisParts, 'stats' | 'tls'> & { readonly random: Random },
+  self: QuorumDescription,
+  clusterId: string,
+): Promise<EarlyHandler> {
+  const context = newControllerContext(node, self, { clusterId, servedApis: servedApis(controllerHandlers) });
+  const credentials = { image: context.image, random, tokenSecret: null };
+  const parts = { stats, tls, credentials };
+  const handlers = controllerHandlers.filter(({ request }) => SERVED_WHILE_NEW.has(request.apiKey!));
+  const dispatcher = new Dispatcher(handlers, context, stats, principalOf(parts));
+  const { serve } = await withAuthentication(node, parts, { dispatcher, ofBroker: dispatcher }, 'controller');
+  return (frame, connection, turn) =>
+    SERVED_WHILE_NEW.has(frame.length >= 2 ? frame.readInt16BE(0) : -1) ? serve(frame, connection, turn) : undefined;
+}
+
+/** @param intercept called for every client request before it is served */
+export function brokerApis(
+  broker: BrokerParts,
+  parts: ApisParts,
+  intercept: Interceptor | undefined,
+): Promise<NodeApis> {
+  const context = brokerContext(broker, {
+    servedApis: servedApis(brokerHandlers),
+    dispatchForwarded: (frame, envelope) => dispatcher.dispatchForwarded(frame, envelope),
+  });
+  const principal = principalOf(parts);
+  const dispatcher = new Dispatcher(brokerHandlers, context, parts.stats, principal, intercept);
+  const ofBroker = new Dispatcher(brokerHandlers, { ...context, ...AS_NODE }, parts.stats, principal);
+  return withAuthentication(broker, parts, { dispatcher, ofBroker }, 'broker');
+}
+
+/** @param forClients handles the requests in envelopes, by default the dispatcher itself */
+function controllerDispatcher(
+  node: NodeParts,
+  parts: ApisParts,
+  forClients?: Dispatcher<ControllerContext>,
+): Dispatcher<ControllerContext> {
+  const context = controllerContext(node, {
+    servedApis: servedApis(controllerHandlers),
+    dispatchForwarded: (frame, envelope) => (forClients ?? dispatcher).dispatchForwarded(frame, envelope),
+  });
+  const dispatcher = new Dispatcher(controllerHandlers, context, parts.stats, principalOf(parts));
+  return dispatcher;
+}
+
+function principalOf({ tls }: ApisParts): PrincipalOf {
+  return ({ listenerName, peerCertificate }) =>
+    peerCertificate === undefined || tls === null
+      ? ANONYMOUS
+      : { ...ANONYMOUS, name: tls.principalOf(listenerName, peerCertificate) };
+}
+
+async function withAuthentication(
+  { config, loggers, clock }: BeforeMetadata,
+  { credentials }: ApisParts,
+  {
+    dispatcher,
+    ofBroker,
+  }: Readonly<Record<'dispatcher' | 'ofBroker', Pick<Dispatcher<ControllerContext>, 'dispatch'>>>,
+  kind: ListenerType,
+): Promise<NodeApis> {
+  const ofControllers = new Set(config.controllerListenerNames);
+  const saslListeners = await openSaslListeners({
+    clock,
+    credentials,
+    dispatcherOf: () => dispatcher,
+    listeners: config.listeners.filter(({ name }) => ofControllers.has(name) === (kind === 'controller')),
+    failureDelayMs: config.connectionFailedAuthenticationDelayMs,
+    logger: loggers.named('samsa.network'),
+  });
+  return {
+    serve: (frame, connection, turn) =>
+      (saslListeners.get(connection.listenerName) ?? dispatcher).dispatch(frame, connection, turn),
+    serveKnown: (frame, connection, turn) => dispatcher.dispatch(frame, connection, turn),
+    serveBroker: (frame, connection, turn) => ofBroker.dispatch(frame, connection, turn),
+    logins: Array.from(saslListeners.values(), ({ counts }) => counts),
+  };
+}

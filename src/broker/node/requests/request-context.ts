@@ -1,0 +1,112 @@
+/** Creates the context of a request from its connection. */
+
+import type { RequestHeader } from '../../../../protocol/headers.ts';
+import type { AnswerTurn, Connection } from '../../../common/net/connection.ts';
+import type { ClientSession, RequestContext } from '../../handlers/request-context.ts';
+import { type Principal, principalName } from '../../security/principal.ts';
+import type { RequestQuota } from '../../security/quotas/request-quota.ts';
+import type { RequestStats } from '../metrics/request-stats.ts';
+
+/** Kafka's value for unknown client software. */
+const UNKNOWN = 'unknown';
+
+/** The properties that all requests of a connection share. A request keeps the principal with which it began. */
+interface Peer {
+  readonly clientHost: string;
+  principal: Principal;
+  readonly session: ClientSession;
+}
+
+/** Determines the client's principal. If it throws, the connection is closed. */
+export type PrincipalOf = (connection: Connection) => Principal;
+
+const peers = new WeakMap<Connection, Peer>();
+
+function peerOf(connection: Connection, principalOf: PrincipalOf): Peer {
+  const known = peers.get(connection);
+  if (known !== undefined) return known;
+  const principal = principalOf(connection);
+  if (connection.securityProtocol === 'SSL') connection.admit(principalName(principal));
+  return introduce(connection, principal, null);
+}
+
+/** Sets the principal of a connection before its first request, if more is known than `PrincipalOf` can tell. */
+export function introduce(connection: Connection, principal: Principal, sasl: ClientSession['sasl']): Peer {
+  const peer: Peer = {
+    clientHost: `/${connection.clientHost}`,
+    principal,
+    session: { softwareName: UNKNOWN, softwareVersion: UNKNOWN, sasl },
+  };
+  peers.set(connection, peer);
+  return peer;
+}
+
+export class ConnectionRequestContext implements RequestContext {
+  readonly apiVersion: number;
+  readonly correlationId: number;
+  readonly clientId: string;
+  readonly clientHost: string;
+  readonly clientPort: number;
+  readonly listenerName: string;
+  readonly securityProtocol: RequestContext['securityProtocol'];
+  readonly principal: Principal;
+  readonly session: ClientSession;
+  readonly isForwarded = false;
+  quota: RequestQuota | null = null;
+  decisions: RequestContext['decisions'] = null;
+  hasRecords = false;
+  readonly startedMs: number;
+  workedSinceMs: number;
+  readonly #stats: RequestStats;
+  readonly #connection: Connection;
+  readonly #turn: AnswerTurn;
+
+  constructor(
+    { apiVersion, correlationId, clientId }: RequestHeader,
+    connection: Connection,
+    turn: AnswerTurn,
+    stats: RequestStats,
+    principalOf: PrincipalOf,
+  ) {
+    const { clientHost, principal, session } = peerOf(connection, principalOf);
+    this.apiVersion = apiVersion;
+    this.correlationId = correlationId;
+    this.clientId = clientId ?? '';
+    this.clientHost = clientHost;
+    this.clientPort = connection.clientPort;
+    this.listenerName = connection.listenerName;
+    this.securityProtocol = connection.securityProtocol;
+    this.principal = principal;
+    this.session = session;
+    this.startedMs = stats.now();
+    this.workedSinceMs = this.startedMs;
+    this.#stats = stats;
+    this.#connection = connection;
+    this.#turn = turn;
+  }
+
+  get takesFiles(): boolean {
+    return this.#turn.takesFiles;
+  }
+
+  onDisconnect(callback: () => void): () => void {
+    return this.#connection.onClose(callback);
+  }
+
+  answerTurn(): boolean | Promise<boolean> {
+    return this.#turn.comes();
+  }
+
+  /** See `AnswerTurn.pause`. */
+  pause(ms: number): void {
+    this.#turn.pause(ms);
+  }
+
+  waitEnded(): void {
+    this.workedSinceMs = this.#stats.now();
+  }
+
+  onAnswerSent(callback: () => void): void {
+    this.#turn.onSent(callback);
+  }
+}

@@ -1,0 +1,242 @@
+/** Runs a decoded request: checks access, calls the handler and encodes its answer. */
+import { type Codec, codec } from '../../../../protocol/codec.ts';
+import { toKafkaError } from '../../../../protocol/errors.ts';
+import { encodeResponseHeader, type RequestHeader } from '../../../../protocol/headers.ts';
+import type { Message, VersionRange } from '../../../../protocol/schema/table.ts';
+import { TooManyElements } from '../../../../protocol/wire/decode-error.ts';
+import type { MessagePart } from '../../../../protocol/wire/message-part.ts';
+import type { Reader } from '../../../../protocol/wire/reader.ts';
+import { Writer } from '../../../../protocol/wire/writer.ts';
+import { type Slices, TURN_MS } from '../../../common/async/scheduler.ts';
+import { isPromise } from '../../../common/async/sync-promise.ts';
+import type { FrameAnswer, FrameHandler } from '../../../common/net/connection.ts';
+import { isOnlyForNodes, refusal } from '../../handlers/access/access.ts';
+import type { ServingContext } from '../../handlers/context.ts';
+import { CloseConnection, type Handler } from '../../handlers/handler.ts';
+import type { RequestContext } from '../../handlers/request-context.ts';
+import type { ApiStats, RequestStats } from '../metrics/request-stats.ts';
+import { handleLarge, SMALL_ANSWER_ELEMENTS, SMALL_REQUEST_ELEMENTS } from './large-requests.ts';
+
+export type Request = Parameters<Handler['handle']>[0];
+
+/** Initial memory for an API's first answer. It grows if necessary. */
+const FIRST_ANSWER_BYTES = 128;
+/**
+ * Later answers begin with the size of the previous one, up to this limit, since a client's answers are usually
+ * similar.
+ */
+const MOST_ANSWER_BYTES = 1024;
+
+/** An API as served by a listener. */
+export class Served<Context extends ServingContext> {
+  readonly handler: Handler<Message, Message, Context>;
+  readonly versions: VersionRange;
+  readonly stats: ApiStats;
+  /** Codecs by version. This is faster than the lookup in `codec`. */
+  readonly #requests: (Codec | undefined)[] = [];
+  readonly #responses: (Codec | undefined)[] = [];
+  #answerBytes = FIRST_ANSWER_BYTES;
+
+  constructor(handler: Handler<Message, Message, Context>, versions: VersionRange, stats: ApiStats) {
+    this.handler = handler;
+    this.versions = versions;
+    this.stats = stats;
+  }
+
+  /** Undefined if the request has too many elements to be decoded at once. */
+  decode(version: number, body: Reader): Request | undefined {
+    body.elementsLeft = SMALL_REQUEST_ELEMENTS;
+    try {
+      return codecOf(this.handler.request, version, this.#requests).decode(body);
+    } catch (error) {
+      if (error instanceof TooManyElements) return undefined;
+      throw error;
+    }
+  }
+
+  decodeInSlices(version: number, body: Reader, slices: Slices): Promise<Request> {
+    return slices.run(codecOf(this.handler.request, version, this.#requests).decodeInSteps(body));
+  }
+
+  /** Undefined if the answer has too many elements to be encoded at once. */
+  encode(value: object, version: number, correlationId: number): MessagePart[] | undefined {
+    const { response } = this.handler;
+    const writer = new Writer(this.#answerBytes);
+    writer.elementsLeft = SMALL_ANSWER_ELEMENTS;
+    encodeResponseHeader(response, version, correlationId, writer);
+    try {
+      codecOf(response, version, this.#responses).encode(value, writer);
+    } catch (error) {
+      if (error instanceof TooManyElements) return undefined;
+      throw error;
+    }
+    const parts = writer.parts();
+    this.#answerBytes = Math.min(parts[0]!.length, MOST_ANSWER_BYTES);
+    return parts;
+  }
+
+  async encodeInSlices(value: object, version: number, correlationId: number, slices: Slices): Promise<MessagePart[]> {
+    const { response } = this.handler;
+    const writer = new Writer();
+    encodeResponseHeader(response, version, correlationId, writer);
+    await slices.run(codecOf(response, version, this.#responses).encodeInSteps(value, writer));
+    return writer.parts();
+  }
+}
+
+function codecOf(message: Message, version: number, known: (Codec | undefined)[]): Codec {
+  const found = known[version] ?? codec(message, version);
+  known[version] = found;
+  return found;
+}
+
+export class RunningRequest<Context extends ServingContext> {
+  readonly #served: Served<Context>;
+  readonly #header: RequestHeader;
+  readonly #request: Request;
+  readonly #elements: number;
+  readonly #context: RequestContext;
+  readonly #frame: Buffer;
+  readonly #broker: Context;
+  readonly #stats: RequestStats;
+
+  /** @param elements the number of the request's array elements if there are many, otherwise 0 */
+  constructor(
+    served: Served<Context>,
+    header: RequestHeader,
+    request: Request,
+    elements: number,
+    context: RequestContext,
+    frame: Buffer,
+    broker: Context,
+    stats: RequestStats,
+  ) {
+    this.#served = served;
+    this.#header = header;
+    this.#request = request;
+    this.#elements = elements;
+    this.#context = context;
+    this.#frame = frame;
+    this.#broker = broker;
+    this.#stats = stats;
+  }
+
+  /** Throws or rejects to close the connection. */
+  serve(): ReturnType<FrameHandler> {
+    try {
+      const answer = this.handle();
+      if (!isPromise(answer)) return this.encode(answer);
+      return answer.then(
+        (value) => this.#handled(value),
+        (failure) => this.failed(failure),
+      );
+    } catch (failure) {
+      return this.failed(failure);
+    }
+  }
+
+  /** Calls the handler. Throws if the authorizer refuses the request. */
+  handle(): ReturnType<Handler['handle']> {
+    const { quota } = this.#context;
+    if (quota === null) return this.#handle();
+    quota.resume();
+    try {
+      return this.#handle();
+    } finally {
+      quota.suspend();
+    }
+  }
+
+  #handle(): ReturnType<Handler['handle']> {
+    const { handler } = this.#served;
+    if (handler.isAdministrative) this.#context.decisions = [];
+    if (this.#broker.authorizer !== null) {
+      const refused = refusal(handler.access, this.#request, this.#context, this.#broker);
+      if (refused !== undefined) throw refused;
+    }
+    if (this.#context.quota !== null && isOnlyForNodes(handler.access)) this.#context.quota.exempt();
+    handler.check?.(this.#context);
+    if (this.#elements === 0) return handler.handle(this.#request, this.#context, this.#broker);
+    return handleLarge(handler, this.#request, this.#elements, this.#slices(), this.#context, this.#broker);
+  }
+
+  /** The handler has finished, so the frame is no longer needed. */
+  #handled(value: object | null): FrameAnswer | Promise<FrameAnswer> {
+    if (this.#served.handler.releasesFrame) this.#broker.buffers.release(this.#frame);
+    return this.encode(value);
+  }
+
+  /** Returns a promise for an answer with thousands of elements. */
+  encode(value: object | null): FrameAnswer | Promise<FrameAnswer> {
+    const { startedMs, workedSinceMs } = this.#context;
+    // Not a number if times are not measured, or were not when the request began.
+    const nowMs = this.#stats.now();
+    if (nowMs >= startedMs) this.#served.stats.took(nowMs - startedMs, nowMs - workedSinceMs);
+    const auditing = this.#context.decisions === null ? undefined : this.#audit(value);
+    return auditing === undefined ? this.#finish(value) : auditing.then(() => this.#finish(value));
+  }
+
+  #finish(value: object | null): FrameAnswer | Promise<FrameAnswer> {
+    if (value === null) return null;
+    const { quota } = this.#context;
+    if (quota === null) return this.#encode(value);
+    quota.resume();
+    // Messages without the field ignore it.
+    const answer = this.#encode({ ...value, throttleTimeMs: quota.finish(Object(value).throttleTimeMs ?? 0) });
+    quota.suspend();
+    return answer;
+  }
+
+  #encode(value: object): FrameAnswer | Promise<FrameAnswer> {
+    const { apiVersion, correlationId } = this.#header;
+    return (
+      this.#served.encode(value, apiVersion, correlationId) ??
+      this.#served.encodeInSlices(value, apiVersion, correlationId, this.#slices())
+    );
+  }
+
+  /** Returns a promise if the request or its answer is searched in slices. */
+  #audit(answer: object | null): Promise<void> | undefined {
+    const { handler } = this.#served;
+    // A change is logged once: by the controller, unless the broker has a part in it.
+    const isElsewhere =
+      this.#broker.listenerType === 'broker'
+        ? handler.forwarding === 'always'
+        : handler.forwarding === 'byHandler' && this.#context.isForwarded;
+    const isChange = handler.isAdministrative === true && !isElsewhere && Object(this.#request).validateOnly !== true;
+    const steps = this.#broker.audit?.answered(handler, this.#request, this.#context, answer, isChange);
+    return steps === undefined || steps.next().done ? undefined : this.#slices().run(steps);
+  }
+
+  #slices(): Slices {
+    return this.#broker.scheduler.slices(() => {
+      this.#stats.began(this.#served.stats, this.#context);
+      this.#context.quota?.worked(TURN_MS);
+    });
+  }
+
+  /** The handler's answer to a failure of the whole request. Rethrows errors that close the connection. */
+  failed(failure: unknown): FrameAnswer | Promise<FrameAnswer> {
+    let answer: object | null;
+    try {
+      answer = this.#answerTo(failure);
+    } catch (closing) {
+      if (this.#context.decisions !== null) void this.#audit(null);
+      throw closing;
+    }
+    return this.encode(answer);
+  }
+
+  /** Throws if the connection must be closed instead. */
+  #answerTo(failure: unknown): object | null {
+    if (failure instanceof CloseConnection) throw failure;
+    const { handler, stats } = this.#served;
+    const error = toKafkaError(failure);
+    stats.failed(error.error);
+    if (error.error === 'UNKNOWN_SERVER_ERROR') {
+      const { name } = handler.request;
+      this.#broker.logger.error({ err: failure, request: name, clientId: this.#header.clientId }, `${name} failed`);
+    }
+    return handler.failed(this.#request, error, this.#context);
+  }
+}

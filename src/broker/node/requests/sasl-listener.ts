@@ -1,0 +1,269 @@
+/**
+ * A listener with SASL. Until a client has logged in, only requests for the login pass. Loaded only if there is such a
+ * listener.
+ */
+import { KafkaError } from '../../../../protocol/errors.ts';
+import { saslHandshakeRequest } from '../../../../protocol/schema/17-sasl-handshake.ts';
+import { apiVersionsRequest } from '../../../../protocol/schema/18-api-versions.ts';
+import { saslAuthenticateRequest } from '../../../../protocol/schema/36-sasl-authenticate.ts';
+import { isPromise } from '../../../common/async/sync-promise.ts';
+import { FairPool } from '../../../common/collections/fair-pool.ts';
+import type { AnswerTurn, Connection, FrameAnswer, FrameHandler } from '../../../common/net/connection.ts';
+import type { Clock } from '../../../common/platform/clock.ts';
+import type { Logger } from '../../../common/platform/logging/logger.ts';
+import { networkOf } from '../../../common/platform/network/ip-address.ts';
+import type { ListenerConfig } from '../../config/listeners/listeners.ts';
+import type { ControllerContext } from '../../handlers/context.ts';
+import { CloseConnection } from '../../handlers/handler.ts';
+import { ANONYMOUS, principalName } from '../../security/principal.ts';
+import { MAX_PENDING_LOGINS_PER_NETWORK } from '../../security/sasl/mechanism.ts';
+import { enabledMechanisms } from '../../security/sasl/mechanisms.ts';
+import { MetadataCredentials, type MetadataCredentialsOptions } from '../../security/sasl/scram-credentials.ts';
+import { type Authenticated, type EnabledMechanism, SaslSession } from '../../security/sasl/session.ts';
+import type { Incoming } from '../../security/sasl/states.ts';
+import type { Dispatcher } from './dispatcher.ts';
+import { introduce } from './request-context.ts';
+
+/** The logins of a listener since the start, named as in Kafka's metrics. */
+export interface LoginCounts {
+  readonly listener: string;
+  authentications: number;
+  /** The part of these whose clients do not support re-authentication. */
+  authenticationsWithoutReauth: number;
+  failedAuthentications: number;
+  reauthentications: number;
+  failedReauthentications: number;
+  /** Connections that were closed at the first request after their session had expired. */
+  expiredConnectionsKilled: number;
+}
+
+interface SaslListenerOptions {
+  readonly name: string;
+  readonly mechanisms: ReadonlyMap<string, EnabledMechanism>;
+  readonly dispatcher: Pick<Dispatcher<ControllerContext>, 'dispatch'>;
+  /** `connection.failed.authentication.delay.ms` */
+  readonly failureDelayMs: number;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+export interface SaslListenersOptions extends Omit<SaslListenerOptions, 'name' | 'mechanisms' | 'dispatcher'> {
+  readonly listeners: readonly ListenerConfig[];
+  dispatcherOf(listener: string): SaslListenerOptions['dispatcher'];
+  readonly credentials: MetadataCredentialsOptions;
+}
+
+/** The SASL listeners by name. */
+export function saslListeners({
+  listeners,
+  dispatcherOf,
+  credentials,
+  ...shared
+}: SaslListenersOptions): ReadonlyMap<string, SaslListener> {
+  const { clock, logger } = shared;
+  const ports = { credentials: new MetadataCredentials(credentials), random: credentials.random, clock, logger };
+  const withSasl = new Map<string, SaslListener>();
+  for (const { name, sasl } of listeners) {
+    if (sasl === undefined) continue;
+    if (sasl.mechanisms.some(({ oauth }) => oauth?.keysUrl === null)) {
+      logger.warn(
+        { listener: name },
+        `the listener ${name} accepts unsigned tokens, so every client can log in as any user; outside of tests set sasl.oauthbearer.jwks.endpoint.url`,
+      );
+    }
+    const mechanisms = enabledMechanisms(sasl.mechanisms, ports);
+    withSasl.set(name, new SaslListener({ name, mechanisms, dispatcher: dispatcherOf(name), ...shared }));
+  }
+  return withSasl;
+}
+
+export class SaslListener {
+  readonly counts: LoginCounts;
+  readonly #options: SaslListenerOptions;
+  readonly #sessions = new WeakMap<Connection, SaslSession>();
+  readonly #countedFailures = new WeakSet<SaslSession>();
+  /** By network. A failure counts for its whole delay, also if its client disconnects. */
+  readonly #delayedFailures = new FairPool(Number.POSITIVE_INFINITY);
+
+  constructor(options: SaslListenerOptions) {
+    this.#options = options;
+    this.counts = {
+      listener: options.name,
+      authentications: 0,
+      authenticationsWithoutReauth: 0,
+      failedAuthentications: 0,
+      reauthentications: 0,
+      failedReauthentications: 0,
+      expiredConnectionsKilled: 0,
+    };
+  }
+
+  /** Replaces the dispatcher's function. */
+  dispatch(frame: Buffer, connection: Connection, turn: AnswerTurn): ReturnType<FrameHandler> {
+    const session = this.#sessions.get(connection) ?? this.#begin(connection);
+    if (session.isComplete) {
+      const isHandshake = incomingOf(frame) === 'SaslHandshake';
+      if (!(isHandshake && session.beginReauthentication())) {
+        if (session.isExpired) {
+          this.counts.expiredConnectionsKilled++;
+          throw new CloseConnection('the session has ended, and the client did not authenticate again');
+        }
+        return this.#options.dispatcher.dispatch(frame, connection, turn);
+      }
+    }
+    return this.#authenticate(session, frame, connection, turn);
+  }
+
+  #begin(connection: Connection): SaslSession {
+    const session: SaslSession = new SaslSession({
+      mechanisms: this.#options.mechanisms,
+      clock: this.#options.clock,
+      onAuthenticated: (authenticated) => {
+        this.#count(authenticated);
+        peer.principal = authenticated.principal;
+        connection.admit(principalName(authenticated.principal));
+      },
+      onRefused: (reason) => {
+        this.#countFailure(session);
+        this.#options.logger.warn({ connection: connection.id, listener: connection.listenerName }, reason);
+      },
+    });
+    const peer = introduce(connection, ANONYMOUS, session);
+    this.#sessions.set(connection, session);
+    return session;
+  }
+
+  #authenticate(
+    session: SaslSession,
+    frame: Buffer,
+    connection: Connection,
+    turn: AnswerTurn,
+  ): ReturnType<FrameHandler> {
+    if (session.state === 'AUTHENTICATE' && this.#isThrottled(connection)) {
+      return this.#postponed(session, frame, connection, turn);
+    }
+    if (session.takesRawTokens) return this.#rawToken(session, frame, connection, turn);
+    switch (session.judge(incomingOf(frame))) {
+      case 'serve':
+        return this.#settled(session, connection, turn, this.#options.dispatcher.dispatch(frame, connection, turn));
+      case 'refuse': {
+        const failure = new KafkaError('ILLEGAL_SASL_STATE', session.failure ?? '');
+        const answer = this.#options.dispatcher.dispatch(frame, connection, turn, failure);
+        return this.#settled(session, connection, turn, answer);
+      }
+      case 'fail':
+        return this.#failed(session, connection, turn, null);
+      default:
+        throw new CloseConnection(session.failure ?? '');
+    }
+  }
+
+  #isThrottled({ clientHost }: Connection): boolean {
+    return this.#delayedFailures.heldBy(networkOf(clientHost)) >= MAX_PENDING_LOGINS_PER_NETWORK;
+  }
+
+  /**
+   * A client that takes silence for a failure need not wait for the delay. So the check itself waits, for right and
+   * wrong credentials alike. Refusing instead would be fatal for legitimate clients at the same address.
+   */
+  async #postponed(
+    session: SaslSession,
+    frame: Buffer,
+    connection: Connection,
+    turn: AnswerTurn,
+  ): Promise<FrameAnswer> {
+    const { clock, failureDelayMs } = this.#options;
+    turn.holdNext();
+    do {
+      await new Promise<void>((resolve) => void clock.after(failureDelayMs, resolve));
+      if (connection.isClosed) return null;
+    } while (this.#isThrottled(connection));
+    return this.#authenticate(session, frame, connection, turn);
+  }
+
+  #rawToken(session: SaslSession, token: Buffer, connection: Connection, turn: AnswerTurn): ReturnType<FrameHandler> {
+    const frameOf = (challenge: Buffer | null): FrameAnswer => (challenge === null ? null : [challenge]);
+    const challenge = session.rawToken(token);
+    return this.#settled(
+      session,
+      connection,
+      turn,
+      challenge instanceof Promise ? challenge.then(frameOf) : frameOf(challenge),
+    );
+  }
+
+  /** Returns the answer. If the authentication has failed, delays it and closes the connection afterwards. */
+  #settled(
+    session: SaslSession,
+    connection: Connection,
+    turn: AnswerTurn,
+    answer: ReturnType<FrameHandler>,
+  ): Promise<FrameAnswer> | FrameAnswer {
+    if (isPromise(answer)) return this.#held(session, connection, turn, answer);
+    return session.failure === null ? answer : this.#failed(session, connection, turn, answer);
+  }
+
+  /** The check of a token takes time, and so may a fault in a test. The next frame depends on the result. */
+  async #held(
+    session: SaslSession,
+    connection: Connection,
+    turn: AnswerTurn,
+    answer: ReturnType<FrameHandler>,
+  ): Promise<FrameAnswer> {
+    turn.holdNext();
+    return this.#settled(session, connection, turn, await answer);
+  }
+
+  /** After a failed login the client waits for the answer and must connect again, which slows down guessing. */
+  #failed(session: SaslSession, connection: Connection, turn: AnswerTurn, answer: FrameAnswer): Promise<FrameAnswer> {
+    const { clock, failureDelayMs, logger } = this.#options;
+    this.#countFailure(session);
+    const reason = `SASL authentication failed: ${session.failure}`;
+    const network = networkOf(connection.clientHost);
+    this.#delayedFailures.take(network);
+    return new Promise((resolve, reject) => {
+      clock.after(failureDelayMs, () => {
+        this.#delayedFailures.release(network);
+        // A closed connection would not log the reason.
+        if (answer === null && !connection.isClosed) {
+          reject(new CloseConnection(reason));
+          return;
+        }
+        const { id, listenerName } = connection;
+        logger.warn({ connection: id, listener: listenerName }, `connection is closed: ${reason}`);
+        turn.onSent(() => connection.close(reason));
+        resolve(answer);
+      });
+    });
+  }
+
+  /** A refused token counts at once, and not again when the client acknowledges the refusal. */
+  #countFailure(session: SaslSession): void {
+    if (this.#countedFailures.has(session)) return;
+    this.#countedFailures.add(session);
+    if (session.hasBeenComplete) this.counts.failedReauthentications++;
+    else this.counts.failedAuthentications++;
+  }
+
+  #count({ isReauthentication, knowsReauthentication }: Authenticated): void {
+    if (isReauthentication) {
+      this.counts.reauthentications++;
+      return;
+    }
+    this.counts.authentications++;
+    if (!knowsReauthentication) this.counts.authenticationsWithoutReauth++;
+  }
+}
+
+function incomingOf(frame: Buffer): Incoming {
+  switch (frame.length >= 2 ? frame.readInt16BE(0) : -1) {
+    case saslHandshakeRequest.apiKey:
+      return 'SaslHandshake';
+    case apiVersionsRequest.apiKey:
+      return 'ApiVersions';
+    case saslAuthenticateRequest.apiKey:
+      return 'SaslAuthenticate';
+    default:
+      return 'other';
+  }
+}

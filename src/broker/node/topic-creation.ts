@@ -1,0 +1,161 @@
+import { type ErrorName, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
+import type { Clock, Timer } from '../../common/platform/clock.ts';
+import type { Logger } from '../../common/platform/logging/logger.ts';
+import { RepeatedWarnings } from '../../common/platform/logging/repeated-warnings.ts';
+import type { Coordinators, CoordinatorTopic } from '../coordinator/coordinators.ts';
+import type { AutoCreation, TopicCreation as TopicCreationPort } from '../handlers/context.ts';
+import { inParallel } from '../log/in-parallel.ts';
+import { invalidTopicName } from '../metadata/control/topic-names.ts';
+import type { CreatableTopic } from '../metadata/controller-requests.ts';
+import type { MetadataImage } from '../metadata/image/image.ts';
+import type { ControllerChannel } from './controller/controller-channel.ts';
+
+export interface TopicCreationOptions {
+  readonly controller: Pick<ControllerChannel, 'createTopic'>;
+  readonly image: () => MetadataImage;
+  /** Resolves when this broker has applied metadata for which `isAwaited` returns true. */
+  readonly applied: (isAwaited: (image: MetadataImage) => boolean) => Promise<void>;
+  readonly coordinators: Pick<Coordinators, 'ofTopic' | 'loaded'>;
+  /** Internal topics without a coordinator. */
+  readonly otherTopics?: readonly CoordinatorTopic[];
+  readonly logger: Logger;
+  readonly clock: Clock;
+}
+
+const KNOWN_WITHIN_MS = 5_000;
+/** Each creation takes some time on the event loop. */
+const CREATED_AT_A_TIME = 16;
+
+/** What to change, depending on why the controller refuses a topic. */
+function adviceFor(error: ErrorName, prefix: string | undefined): string {
+  switch (error) {
+    case 'INVALID_REPLICATION_FACTOR':
+      return `Lower ${prefix ?? 'default'}.replication.factor to the number of brokers, or start more brokers.`;
+    case 'POLICY_VIOLATION':
+      return `Lower ${prefix === undefined ? '' : `${prefix}.`}num.partitions.`;
+    case 'INVALID_CONFIG':
+      return prefix === undefined
+        ? "Correct the broker's default of that topic config."
+        : `Correct ${prefix}.segment.bytes.`;
+    default:
+      return '';
+  }
+}
+
+/** Creates the topics that clients mention, and internal topics on first use. */
+export class TopicCreation implements TopicCreationPort {
+  readonly #options: TopicCreationOptions;
+  /** Running creations by name. Clients that start at the same time share one. */
+  readonly #underWay = new Map<string, Promise<AutoCreation>>();
+
+  readonly #warnings: RepeatedWarnings;
+
+  constructor(options: TopicCreationOptions) {
+    this.#options = options;
+    this.#warnings = new RepeatedWarnings(options.clock);
+  }
+
+  isValidName(name: string): boolean {
+    return invalidTopicName(name) === undefined;
+  }
+
+  async createMissing(names: readonly string[]): Promise<AutoCreation[]> {
+    const created: AutoCreation[] = [];
+    await inParallel([...new Set(names)], CREATED_AT_A_TIME, async (name) => {
+      created.push(await this.#create(name));
+    });
+    return created;
+  }
+
+  async ensureInternal(name: string): Promise<void> {
+    if (!this.#options.image().topicsByName.has(name)) {
+      const { error } = await this.#create(name);
+      if (error !== null)
+        throw new KafkaError('COORDINATOR_NOT_AVAILABLE', `${name}: ${error.message}`, { cause: error });
+    }
+    // The image has a topic, or its new leaders, before this broker has opened the logs and elected the coordinators.
+    const { offset, topicsByName } = this.#options.image();
+    await this.#applied((image) => image.offset >= offset || image.topicsByName.get(name) === topicsByName.get(name));
+    await this.#options.coordinators.loaded();
+  }
+
+  /** Creates a topic with these configs, unless it exists. Rejects with the controller's `KafkaError`. */
+  async createWith(name: string, configs: CreatableTopic['configs']): Promise<void> {
+    const { error } = await this.#create(name, configs);
+    if (error !== null) throw error;
+  }
+
+  #create(name: string, configs: CreatableTopic['configs'] = []): Promise<AutoCreation> {
+    let creation = this.#underWay.get(name);
+    if (creation === undefined) {
+      creation = this.#createOne(this.#settings(name, configs)).finally(() => this.#underWay.delete(name));
+      this.#underWay.set(name, creation);
+    }
+    return creation;
+  }
+
+  async #createOne(topic: CreatableTopic): Promise<AutoCreation> {
+    const { name } = topic;
+    const error = await this.#refusalOf(topic);
+    // Another broker or client created it meanwhile.
+    if (error === null || error.error === 'TOPIC_ALREADY_EXISTS') {
+      // The controller of another node may answer before this broker knows the topic.
+      await this.#applied(({ topicsByName }) => topicsByName.has(name));
+      return { name, error: null };
+    }
+    this.#warn(name, error);
+    return { name, error };
+  }
+
+  /** Waits for a limited time, because a topic may be deleted again meanwhile. */
+  async #applied(isAwaited: (image: MetadataImage) => boolean): Promise<void> {
+    const { clock, applied } = this.#options;
+    let timer: Timer | undefined;
+    const late = new Promise<void>((resolve) => {
+      timer = clock.after(KNOWN_WITHIN_MS, resolve);
+    });
+    await Promise.race([applied(isAwaited), late]);
+    timer?.cancel();
+  }
+
+  async #refusalOf(topic: CreatableTopic): Promise<KafkaError | null> {
+    try {
+      return await this.#options.controller.createTopic(topic);
+    } catch (failure) {
+      // The controller refuses some requests as a whole.
+      return toKafkaError(failure);
+    }
+  }
+
+  /** Clients retry for ever, and many do not show the reason, so log it. */
+  #warn(name: string, { error, message }: KafkaError): void {
+    const internal = this.#internal(name);
+    this.#warnings.warn(`${internal?.name} ${error}`, (leftOut) => {
+      const consequence = internal === undefined ? '' : `, and ${internal.users} wait for it`;
+      this.#options.logger.warn(
+        { topic: name, error, leftOut },
+        `the topic ${name} cannot be created${consequence}: ${message} ${adviceFor(error, internal?.configPrefix)}`.trimEnd(),
+      );
+    });
+  }
+
+  #internal(name: string): CoordinatorTopic | undefined {
+    const { coordinators, otherTopics = [] } = this.#options;
+    return coordinators.ofTopic(name)?.topic ?? otherTopics.find((topic) => topic.name === name);
+  }
+
+  #settings(name: string, wanted: CreatableTopic['configs']): CreatableTopic {
+    const internal = this.#internal(name);
+    if (internal === undefined) {
+      return { name, numPartitions: -1, replicationFactor: -1, assignments: [], configs: wanted };
+    }
+    const { numPartitions, configs } = internal;
+    return { name, numPartitions, replicationFactor: this.#replicationOf(internal), assignments: [], configs };
+  }
+
+  #replicationOf({ replicationFactor, isReplicationSet }: CoordinatorTopic): number {
+    if (isReplicationSet) return replicationFactor;
+    const live = [...this.#options.image().brokers.values()].filter(({ fenced }) => !fenced).length;
+    return Math.min(replicationFactor, Math.max(1, live));
+  }
+}

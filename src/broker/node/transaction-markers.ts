@@ -1,0 +1,26 @@
+import { byTopic } from '../../../protocol/by-topic.ts';
+import { errorName } from '../../../protocol/errors.ts';
+import { writeTxnMarkersRequest, writeTxnMarkersResponse } from '../../../protocol/schema/27-write-txn-markers.ts';
+import type { MarkerChannel } from '../coordinator/transaction/endings.ts';
+import type { MarkerErrors, TransactionMarker } from '../coordinator/transaction/requests.ts';
+import type { MetadataImage } from '../metadata/image/image.ts';
+import type { BrokerClient } from './peers/broker-client.ts';
+
+const WRITE_TXN_MARKERS = [writeTxnMarkersRequest, writeTxnMarkersResponse] as const;
+
+/** Sends transaction markers to the leaders of partitions. */
+export function markerChannel(brokerClient: BrokerClient, image: () => MetadataImage): MarkerChannel {
+  return {
+    leaderOf: ({ topic, partition }) => image().topicsByName.get(topic)?.partitions.get(partition)?.leader,
+    async write(brokerId, { committed, partitions, ...marker }: TransactionMarker): Promise<MarkerErrors> {
+      const topics = byTopic(partitions).map(([name, partitionIndexes]) => ({ name, partitionIndexes }));
+      const request = { markers: [{ ...marker, transactionResult: committed, topics }] };
+      const answer = await brokerClient.send(brokerId, WRITE_TXN_MARKERS, request);
+      const codes = new Map<string, number>();
+      for (const { name, partitions: written } of answer.markers[0]?.topics ?? []) {
+        for (const { partitionIndex, errorCode } of written) codes.set(`${name}-${partitionIndex}`, errorCode);
+      }
+      return partitions.map(({ topic, partition }) => errorName(codes.get(`${topic}-${partition}`) ?? -1));
+    },
+  };
+}

@@ -1,0 +1,93 @@
+/**
+ * Checkpoint files: batches between a header and a footer control record. Used for snapshots of the metadata log, and for the
+ * `0-0` checkpoint with the first voters and records.
+ */
+import { join } from 'node:path';
+import { batches } from '../../../protocol/records/batch.ts';
+import { buildBatch } from '../../../protocol/records/builder.ts';
+import { buildKRaftControlBatch, type KRaftControl } from '../../../protocol/records/control.ts';
+import type { FileSystem } from '../../common/platform/files/file-system.ts';
+import { type LoggedBatch, readBatch } from './logged-batch.ts';
+
+/** The checkpoint before a log's first record. It holds the first voters and records of a new cluster. */
+export const FIRST_CHECKPOINT = checkpointName(0, 0);
+
+/**
+ * For example `00000000000000000000-0000000000.checkpoint`: the offset after the last record that it contains, and
+ * that record's epoch.
+ */
+export function checkpointName(endOffset: number, epoch: number): string {
+  return `${String(endOffset).padStart(20, '0')}-${String(epoch).padStart(10, '0')}.checkpoint`;
+}
+
+export interface CheckpointContent {
+  /** Further control records in the header's batch. */
+  readonly controls: readonly KRaftControl[];
+  /** Encoded metadata records. */
+  readonly records: readonly Buffer[];
+  readonly lastContainedLogTimestamp: number;
+  readonly now: number;
+}
+
+export function buildCheckpoint({ controls, records, lastContainedLogTimestamp, now }: CheckpointContent): Buffer {
+  const builder = new CheckpointBuilder(now);
+  const parts = [builder.header(lastContainedLogTimestamp, controls)];
+  if (records.length > 0) parts.push(builder.batch(records));
+  return Buffer.concat([...parts, builder.footer()]);
+}
+
+/** Builds the batches of a checkpoint: header, records, footer. */
+export class CheckpointBuilder {
+  readonly #now: number;
+  #offset = 0;
+
+  constructor(now: number) {
+    this.#now = now;
+  }
+
+  header(lastContainedLogTimestamp: number, controls: readonly KRaftControl[]): Buffer {
+    return this.#controls([{ type: 'snapshotHeader', value: { version: 0, lastContainedLogTimestamp } }, ...controls]);
+  }
+
+  /** Encodes metadata records, at least one, as a batch. */
+  batch(frames: readonly Buffer[]): Buffer {
+    const newRecords = frames.map((value) => ({ timestamp: this.#now, key: null, value }));
+    const batch = buildBatch(newRecords, { baseOffset: this.#offset, partitionLeaderEpoch: 0 });
+    this.#offset += frames.length;
+    return batch;
+  }
+
+  footer(): Buffer {
+    return this.#controls([{ type: 'snapshotFooter', value: { version: 0 } }]);
+  }
+
+  #controls(controls: readonly KRaftControl[]): Buffer {
+    const batch = buildKRaftControlBatch(controls, { baseOffset: this.#offset, timestamp: this.#now, leaderEpoch: 0 });
+    this.#offset += controls.length;
+    return batch;
+  }
+}
+
+/** The batches of a checkpoint. Throws unless it is complete, from header to footer. */
+export function parseCheckpoint(data: Buffer, path: string): LoggedBatch[] {
+  const content: LoggedBatch[] = [];
+  let size = 0;
+  for (const view of batches(data)) {
+    if (!view.isValid()) throw new Error(`${path} is damaged: the batch at byte ${size} has a wrong checksum`);
+    size += view.sizeInBytes;
+    content.push(readBatch(view));
+  }
+  const first = content[0]?.controls[0]?.type;
+  const last = content.at(-1)?.controls.at(-1)?.type;
+  if (size !== data.length || first !== 'snapshotHeader' || last !== 'snapshotFooter') {
+    throw new Error(`${path} is not a whole checkpoint`);
+  }
+  return content;
+}
+
+/** Undefined if the file does not exist. */
+export function readCheckpoint(fs: FileSystem, directory: string, name: string): LoggedBatch[] | undefined {
+  const path = join(directory, name);
+  const data = fs.startup.readFile(path);
+  return data === null ? undefined : parseCheckpoint(data, path);
+}

@@ -1,0 +1,194 @@
+/**
+ * The messages between replicas of the metadata log: Kafka's messages without their nesting, since there is one
+ * partition. `wire.ts` converts them to Kafka's schemas.
+ */
+import { type ErrorName, KafkaError } from '../../../protocol/errors.ts';
+import type { ReplicaKey } from './replica-key.ts';
+import type { Voter } from './voter-set.ts';
+
+export interface VoterEndpoint {
+  readonly name: string;
+  readonly host: string;
+  readonly port: number;
+}
+
+export interface OffsetAndEpoch {
+  /** The offset after the last one. */
+  readonly endOffset: number;
+  readonly epoch: number;
+}
+
+/** The fields about the quorum that all responses have. */
+export interface LeaderView {
+  readonly error: ErrorName;
+  /** −1 if unknown. */
+  readonly leaderId: number;
+  readonly leaderEpoch: number;
+  readonly leaderEndpoints: readonly VoterEndpoint[];
+}
+
+export interface ClusterRequest {
+  /** Null skips the check. */
+  readonly clusterId: string | null;
+}
+
+export interface VoteRequest extends ClusterRequest {
+  /** The intended receiver; an id of −1 if it is not given. */
+  readonly voter: ReplicaKey;
+  readonly replica: ReplicaKey;
+  readonly replicaEpoch: number;
+  /** Of the candidate's log. */
+  readonly lastOffset: number;
+  readonly lastOffsetEpoch: number;
+  /** Only asks whether the vote would be granted, without changing anything. */
+  readonly preVote: boolean;
+}
+
+export interface VoteResponse extends LeaderView {
+  readonly voteGranted: boolean;
+}
+
+export interface BeginQuorumEpochRequest extends ClusterRequest {
+  readonly voter: ReplicaKey;
+  readonly leaderId: number;
+  readonly leaderEpoch: number;
+  readonly leaderEndpoints: readonly VoterEndpoint[];
+}
+
+export interface EndQuorumEpochRequest extends ClusterRequest {
+  readonly leaderId: number;
+  readonly leaderEpoch: number;
+  /** The best candidate first. A directory id of `NO_DIRECTORY` matches any. */
+  readonly preferredCandidates: readonly ReplicaKey[];
+  readonly leaderEndpoints: readonly VoterEndpoint[];
+}
+
+export interface FetchRequest extends ClusterRequest {
+  readonly replica: ReplicaKey;
+  readonly currentLeaderEpoch: number;
+  readonly fetchOffset: number;
+  readonly lastFetchedEpoch: number;
+  readonly maxWaitMs: number;
+  readonly maxBytes: number;
+  /** The replica's high watermark; undefined before version 18. */
+  readonly highWatermark: number | undefined;
+}
+
+export interface FetchResponse extends LeaderView {
+  /** −1 if unknown. */
+  readonly highWatermark: number;
+  readonly logStartOffset: number;
+  /** The replica's log differs from here on and must be truncated. */
+  readonly divergingEpoch: OffsetAndEpoch | undefined;
+  /** The replica must fetch this snapshot first. */
+  readonly snapshotId: OffsetAndEpoch | undefined;
+  readonly records: readonly Buffer[];
+}
+
+export interface FetchSnapshotRequest extends ClusterRequest {
+  readonly replica: ReplicaKey;
+  readonly currentLeaderEpoch: number;
+  readonly snapshotId: OffsetAndEpoch;
+  readonly position: number;
+  readonly maxBytes: number;
+}
+
+export interface FetchSnapshotResponse extends LeaderView {
+  readonly snapshotId: OffsetAndEpoch;
+  /** The size of the whole snapshot. */
+  readonly size: number;
+  readonly position: number;
+  readonly bytes: Buffer;
+}
+
+export interface ApiVersionsResponse {
+  readonly error: ErrorName;
+  /** Undefined if the node does not know kraft.version. */
+  readonly kraftVersions: { readonly minVersion: number; readonly maxVersion: number } | undefined;
+}
+
+export interface AddVoterRequest extends ClusterRequest {
+  readonly voter: ReplicaKey;
+  readonly endpoints: readonly VoterEndpoint[];
+  /** If false, the answer comes when the record is written instead of committed. */
+  readonly ackWhenCommitted: boolean;
+  readonly timeoutMs: number;
+}
+
+export interface RemoveVoterRequest extends ClusterRequest {
+  readonly voter: ReplicaKey;
+}
+
+export interface UpdateVoterRequest extends ClusterRequest {
+  readonly currentLeaderEpoch: number;
+  readonly voter: ReplicaKey;
+  readonly endpoints: readonly VoterEndpoint[];
+  readonly kraftVersions: { readonly minVersion: number; readonly maxVersion: number };
+}
+
+export interface VoterChangeResponse {
+  readonly error: ErrorName;
+  readonly message: string | null;
+}
+
+export interface ReplicaDescription extends ReplicaKey {
+  /** −1 if it has not fetched. */
+  readonly logEndOffset: number;
+  /** −1 if unknown. */
+  readonly lastFetchTimestamp: number;
+  readonly lastCaughtUpTimestamp: number;
+}
+
+export interface QuorumDescription extends LeaderView {
+  readonly highWatermark: number;
+  readonly voters: readonly ReplicaDescription[];
+  readonly observers: readonly ReplicaDescription[];
+  readonly nodes: readonly Voter[];
+}
+
+/** All requests between replicas, with their responses. */
+export interface Exchanges {
+  vote: { request: VoteRequest; response: VoteResponse };
+  beginQuorumEpoch: { request: BeginQuorumEpochRequest; response: LeaderView };
+  endQuorumEpoch: { request: EndQuorumEpochRequest; response: LeaderView };
+  fetch: { request: FetchRequest; response: FetchResponse };
+  fetchSnapshot: { request: FetchSnapshotRequest; response: FetchSnapshotResponse };
+  addVoter: { request: AddVoterRequest; response: VoterChangeResponse };
+  removeVoter: { request: RemoveVoterRequest; response: VoterChangeResponse };
+  updateVoter: { request: UpdateVoterRequest; response: LeaderView };
+  apiVersions: { request: Record<string, never>; response: ApiVersionsResponse };
+}
+
+export type RaftApi = keyof Exchanges;
+export type RequestOf<A extends RaftApi> = Exchanges[A]['request'];
+export type ResponseOf<A extends RaftApi> = Exchanges[A]['response'];
+
+/** A receiver of requests. Bootstrap servers have negative ids. */
+export interface Peer {
+  readonly id: number;
+  readonly endpoints: readonly VoterEndpoint[];
+}
+
+/** Sends a request after the state was saved, and returns when to poll again. */
+export type Send = <A extends RaftApi>(
+  peer: Peer,
+  api: A,
+  request: RequestOf<A>,
+  onResponse: (response: ResponseOf<A>) => Promise<void> | void,
+) => number;
+
+/** The receiver's port refuses connections, so its process has ended. */
+export class NodeDownError extends KafkaError {
+  constructor(message: string, options?: ErrorOptions) {
+    super('NETWORK_EXCEPTION', message, options);
+  }
+}
+
+/** Sends requests to other replicas: over TCP in production, simulated in tests. */
+export interface RaftNetwork {
+  /**
+   * Rejects if there is no answer, with a `NodeDownError` if there cannot be one, and with another `KafkaError` if the
+   * whole request was refused.
+   */
+  send<A extends RaftApi>(peer: Peer, api: A, request: RequestOf<A>): Promise<ResponseOf<A>>;
+}

@@ -1,0 +1,55 @@
+/** Opens the log of `__cluster_metadata-0` as the quorum uses it. */
+
+import type { Clock } from '../../common/platform/clock.ts';
+import type { FileSystem } from '../../common/platform/files/file-system.ts';
+import type { Logger } from '../../common/platform/logging/logger.ts';
+import type { Random } from '../../common/platform/random.ts';
+import { isSameSession, recordSession } from '../log/directories/disk-session.ts';
+import { Log } from '../log/log.ts';
+import { defaultLogConfig, type LogConfig } from '../log/log-config.ts';
+import { MAX_BATCH_BYTES, METADATA_TOPIC, METADATA_TOPIC_ID, type RaftLog } from './raft-log.ts';
+
+const WEEK_MS = 7 * 24 * 60 * 60 * 1000;
+
+/** Records are deleted only if a snapshot contains them, and any timestamp is accepted. */
+const metadataLogConfig: LogConfig = {
+  ...defaultLogConfig,
+  segmentMs: WEEK_MS,
+  retentionMs: -1,
+  retentionBytes: -1,
+  maxMessageBytes: MAX_BATCH_BYTES,
+  messageTimestampAfterMaxMs: Number.POSITIVE_INFINITY,
+};
+
+export interface RaftLogOptions {
+  /** The log is never cut at or below this offset. */
+  readonly committedOffset?: number;
+  /** `metadata.log.segment.bytes` and `.ms`. Default: Kafka's. */
+  readonly segments?: { readonly bytes: number; readonly ms: number } | undefined;
+  readonly directory: string;
+  readonly fs: FileSystem;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly logger: Logger;
+}
+
+/** As in Kafka, checks the whole log at every start, since it is read anyway. */
+export async function openRaftLog({ segments, ...options }: RaftLogOptions): Promise<RaftLog> {
+  const isNew = !options.fs.startup.list(options.directory).some(({ name }) => name.endsWith('.log'));
+  const log = await Log.open({
+    ...options,
+    topicPartition: { topic: METADATA_TOPIC, partition: 0 },
+    topicId: METADATA_TOPIC_ID,
+    config:
+      segments === undefined
+        ? metadataLogConfig
+        : { ...metadataLogConfig, segmentBytes: segments.bytes, segmentMs: segments.ms },
+    isNew,
+    recoveryPoint: 0,
+    wasCleanlyClosed: false,
+    keptWrites: isSameSession(options.fs, options.directory),
+    refusesDamage: true,
+  });
+  await recordSession(options.fs, options.directory);
+  return log;
+}

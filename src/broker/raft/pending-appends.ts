@@ -1,0 +1,97 @@
+/** The batches that this replica has appended as leader and that are not committed yet. */
+import { KafkaError } from '../../../protocol/errors.ts';
+import type { LoggedBatch } from './logged-batch.ts';
+import type { OffsetAndEpoch } from './messages.ts';
+import type { RaftLog } from './raft-log.ts';
+
+interface Pending {
+  readonly batch: LoggedBatch;
+  readonly written: Promise<void>;
+  readonly resolve: () => void;
+  readonly reject: (failure: Error) => void;
+}
+
+export class PendingAppends {
+  readonly #log: RaftLog;
+  #uncommitted: Pending[] = [];
+  #unflushed: Pending[] = [];
+  #lastCommit: Promise<void> = Promise.resolve();
+  /** Undefined before the first write. */
+  #lastWritten: Promise<void> | undefined;
+
+  constructor(log: RaftLog) {
+    this.#log = log;
+  }
+
+  /** Writes the encoded batch. The promise resolves when the batch is committed and was delivered to the listener. */
+  append(batch: LoggedBatch, encoded: Buffer): Promise<void> {
+    const written = this.#log.appendAsLeader(encoded, { leaderEpoch: batch.epoch, origin: 'raft' }).then((info) => {
+      if (info.baseOffset !== batch.baseOffset) {
+        throw new Error(`the metadata log wrote at offset ${info.baseOffset}, but ${batch.baseOffset} was expected`);
+      }
+    });
+    // `flush` awaits it. Until then a rejection must not count as unhandled.
+    written.catch(() => {});
+    this.#lastWritten = written;
+    const committed = new Promise<void>((resolve, reject) => {
+      const pending = { batch, written, resolve, reject };
+      this.#uncommitted.push(pending);
+      this.#unflushed.push(pending);
+    });
+    committed.catch(() => {});
+    this.#lastCommit = committed;
+    return committed;
+  }
+
+  get hasUnflushed(): boolean {
+    return this.#unflushed.length > 0;
+  }
+
+  /** Flushes everything appended so far. Returns its end offset and epoch. */
+  async flush(): Promise<OffsetAndEpoch> {
+    const under = this.#unflushed;
+    this.#unflushed = [];
+    for (const { written } of under) await written;
+    await this.#log.flush();
+    const { lastOffset, epoch } = under.at(-1)!.batch;
+    return { endOffset: lastOffset + 1, epoch };
+  }
+
+  /** Writes of this replica in an earlier epoch may still be pending. They are durable only after a flush. */
+  async settle(): Promise<void> {
+    if (this.#lastWritten === undefined) return;
+    await this.#lastWritten;
+    await this.#log.flush();
+  }
+
+  /** The first batch that is not committed. */
+  get first(): LoggedBatch | undefined {
+    return this.#uncommitted[0]?.batch;
+  }
+
+  /** The first batch is committed and was delivered. */
+  commitFirst(): void {
+    this.#uncommitted.shift()?.resolve();
+  }
+
+  /** Resolves when everything appended so far is committed. */
+  committed(): Promise<void> {
+    return this.#lastCommit;
+  }
+
+  /** This replica no longer leads, so the next leader decides about the batches. They are still flushed. */
+  lose(): void {
+    const lost = new KafkaError('NOT_CONTROLLER', 'this node does not lead the metadata quorum any more');
+    for (const { reject } of this.#uncommitted) reject(lost);
+    this.#uncommitted = [];
+  }
+
+  fail(failure: Error): void {
+    const error = new KafkaError('KAFKA_STORAGE_ERROR', `the metadata log failed: ${failure.message}`, {
+      cause: failure,
+    });
+    for (const { reject } of [...this.#uncommitted, ...this.#unflushed]) reject(error);
+    this.#uncommitted = [];
+    this.#unflushed = [];
+  }
+}

@@ -1,0 +1,236 @@
+/**
+ * A replica's membership in the quorum: its state in the current epoch, the transitions, and the part that must be on
+ * disk before the replica acts on it. Of the log it knows only the end.
+ */
+import type { Clock } from '../../common/platform/clock.ts';
+import type { Logger } from '../../common/platform/logging/logger.ts';
+import type { Random } from '../../common/platform/random.ts';
+import { durableState, type EpochState, type KnownLeader } from './epoch-state.ts';
+import { LeaderProgress } from './leader-progress.ts';
+import type { QuorumState, QuorumStateForm, QuorumStateStore } from './quorum-state.ts';
+import { assertTransition } from './quorum-states.ts';
+import type { RaftConfig } from './raft-config.ts';
+import type { ReplicaKey } from './replica-key.ts';
+import type { VoterHistory } from './voter-history.ts';
+import { electionTurnMs, isVoter, voterKey, voterWithId } from './voter-set.ts';
+import { Votes } from './votes.ts';
+
+export interface QuorumMemberOptions {
+  readonly local: ReplicaKey;
+  readonly config: RaftConfig;
+  readonly store: QuorumStateStore;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly logger: Logger;
+}
+
+export class QuorumMember {
+  state: EpochState;
+  readonly #options: QuorumMemberOptions;
+  readonly #history: VoterHistory;
+  readonly #lastEpoch: () => number;
+  /** Called with the previous state after each transition. */
+  readonly #onLeft: (before: EpochState) => void;
+  #written: QuorumState | undefined;
+
+  /**
+   * Continues from the stored state, as far as the log allows. `lastEpoch` returns the epoch of the log's last batch, 0
+   * without any.
+   */
+  constructor(
+    options: QuorumMemberOptions,
+    history: VoterHistory,
+    lastEpoch: () => number,
+    onLeft: (before: EpochState) => void,
+  ) {
+    this.#options = options;
+    this.#history = history;
+    this.#lastEpoch = lastEpoch;
+    this.#onLeft = onLeft;
+    this.#written = options.store.read();
+    this.state = this.#initialState(this.#written, lastEpoch());
+  }
+
+  get #local(): ReplicaKey {
+    return this.#options.local;
+  }
+
+  get #nowMs(): number {
+    return this.#options.clock.now();
+  }
+
+  /** For a higher epoch whose leader is unknown or cannot be reached, and after a lost election. */
+  becomeUnattached(epoch: number, leaderId = -1): void {
+    const { state } = this;
+    const isSameEpoch = epoch === state.epoch;
+    const votedKey = isSameEpoch && 'votedKey' in state ? state.votedKey : null;
+    let deadlineMs = this.#electionDeadline();
+    // Elections of other replicas do not extend the time-out. A lost election of its own does.
+    if (state.name === 'unattached' || state.name === 'candidate' || state.name === 'resigned') {
+      deadlineMs = state.deadlineMs;
+    } else if (state.name === 'prospective' && !state.votes.isRejected && state.deadlineMs > this.#nowMs) {
+      deadlineMs = state.deadlineMs;
+    }
+    if (deadlineMs <= this.#nowMs) deadlineMs = this.#electionDeadline();
+    this.#become({ name: 'unattached', epoch, leaderId, votedKey, deadlineMs });
+  }
+
+  /** Casts the only vote of this epoch. */
+  vote(candidate: ReplicaKey): void {
+    const { state } = this;
+    // The candidate has a good chance, so this replica's own time-out starts again.
+    const deadlineMs = this.#electionDeadline();
+    if (state.name === 'unattached') this.#become({ ...state, votedKey: candidate, deadlineMs });
+    else if (state.name === 'prospective') this.#become({ ...state, votedKey: candidate });
+    else throw new Error(`a replica that is ${state.name} has no vote to give`);
+  }
+
+  becomeFollower(epoch: number, leader: KnownLeader): void {
+    const { state } = this;
+    const votedKey = epoch === state.epoch && 'votedKey' in state ? state.votedKey : null;
+    this.#become({ name: 'follower', epoch, leader, votedKey, ...this.#newFollower() });
+  }
+
+  becomeProspective(): void {
+    const { state } = this;
+    const leader = state.name === 'follower' ? state.leader : null;
+    const votedKey = 'votedKey' in state ? state.votedKey : state.name === 'candidate' ? this.#local : null;
+    const votes = this.#newVotes();
+    this.#become({
+      name: 'prospective',
+      epoch: this.state.epoch,
+      leader,
+      votedKey,
+      votes,
+      deadlineMs: this.#electionDeadline(),
+    });
+  }
+
+  becomeCandidate(): void {
+    const votes = this.#newVotes();
+    this.#become({ name: 'candidate', epoch: this.state.epoch + 1, votes, deadlineMs: this.#electionDeadline() });
+  }
+
+  /**
+   * Without records, this replica may be one that lost its disk. Together with others like it, it could be elected while
+   * the rest are down, and then remove their records. So it needs all votes, unless voters are known by their directory,
+   * which a new disk changes (KIP-853).
+   */
+  #newVotes(): Votes {
+    const { voters, kraftVersion } = this.#history;
+    return new Votes(voters, this.#local, this.#lastEpoch() === 0 && kraftVersion === 0);
+  }
+
+  becomeLeader(epochStartOffset: number): void {
+    const { state } = this;
+    if (state.name !== 'candidate' || !state.votes.isGranted) throw new Error('only an elected candidate leads');
+    const progress = new LeaderProgress({
+      local: this.#local,
+      epochStartOffset,
+      granting: state.votes.granting,
+      fetchTimeoutMs: this.#options.config.fetchTimeoutMs,
+      nowMs: this.#nowMs,
+    });
+    const { epoch } = state;
+    const flags = { hasBegun: false, isAnnounced: false, mustResign: false };
+    this.#become({ name: 'leader', epoch, progress, ...flags, updates: new Map() });
+  }
+
+  becomeResigned(): void {
+    const { state } = this;
+    if (state.name !== 'leader') throw new Error('only a leader resigns');
+    const successors = state.progress.successors(this.#history.voters);
+    this.#become({
+      name: 'resigned',
+      epoch: state.epoch,
+      successors,
+      acknowledged: new Set(),
+      deadlineMs: this.#electionDeadline(),
+    });
+  }
+
+  #become(next: EpochState): void {
+    const before = this.state;
+    assertTransition(before.name, next.name);
+    if (next.epoch < before.epoch) throw new Error(`epoch ${next.epoch} comes after ${before.epoch}`);
+    this.state = next;
+    const level = next.name === 'leader' || next.name === 'resigned' ? 'info' : 'debug';
+    this.#options.logger[level](
+      { nodeId: this.#local.id, epoch: next.epoch, from: before.name, to: next.name },
+      `became ${next.name} in the metadata quorum`,
+    );
+    this.#onLeft(before);
+  }
+
+  #initialState(stored: QuorumState | undefined, lastEpoch: number): EpochState {
+    const { leaderEpoch, leaderId, votedId, votedDirectoryId } = stored ?? {
+      leaderEpoch: 0,
+      leaderId: -1,
+      votedId: -1,
+      votedDirectoryId: '',
+    };
+    const deadlineMs = this.#electionDeadline();
+    const votedKey = votedId < 0 ? null : { id: votedId, directoryId: votedDirectoryId };
+    if (leaderEpoch < lastEpoch) {
+      return { name: 'unattached', epoch: lastEpoch, leaderId: -1, votedKey: null, deadlineMs };
+    }
+    if (leaderId === this.#local.id) {
+      // A replica cannot lead the same epoch again after a restart. Records that were not flushed may be gone, and
+      // others would take their offsets.
+      const successors = this.#history.voters.filter(({ voterId }) => voterId !== leaderId).map(voterKey);
+      return { name: 'resigned', epoch: leaderEpoch, successors, acknowledged: new Set(), deadlineMs };
+    }
+    if (
+      leaderId < 0 &&
+      votedId === this.#local.id &&
+      votedDirectoryId === this.#local.directoryId &&
+      isVoter(this.#history.voters, this.#local)
+    ) {
+      return { name: 'candidate', epoch: leaderEpoch, votes: this.#newVotes(), deadlineMs };
+    }
+    const endpoints = leaderId < 0 ? [] : (voterWithId(this.#history.voters, leaderId)?.endpoints ?? []);
+    if (endpoints.length > 0) {
+      return {
+        name: 'follower',
+        epoch: leaderEpoch,
+        leader: { id: leaderId, endpoints },
+        votedKey,
+        ...this.#newFollower(),
+      };
+    }
+    const state = { name: 'unattached', epoch: leaderEpoch, leaderId, votedKey } as const;
+    if (leaderEpoch > 0) return { ...state, deadlineMs };
+    // Nobody has led yet, so the first election need not wait for a leader to appear.
+    const turnMs = electionTurnMs(this.#history.voters, this.#local.id, this.#options.config);
+    return { ...state, deadlineMs: this.#nowMs + turnMs };
+  }
+
+  #newFollower() {
+    const deadlineMs = this.#nowMs + this.#options.config.fetchTimeoutMs;
+    return { deadlineMs, hasFetched: false, tellMs: deadlineMs, hasUpdated: false, snapshot: null };
+  }
+
+  #electionDeadline(): number {
+    const { random, config } = this.#options;
+    return this.#nowMs + config.electionTimeoutMs + Math.floor(random.float() * config.electionTimeoutMs);
+  }
+
+  /** Writes the state to disk if it has changed. */
+  persist(): Promise<void> | undefined {
+    const state = durableState(this.state, this.#local);
+    const before = this.#written;
+    const isSame =
+      before !== undefined &&
+      before.leaderEpoch === state.leaderEpoch &&
+      before.leaderId === state.leaderId &&
+      before.votedId === state.votedId &&
+      before.votedDirectoryId === state.votedDirectoryId;
+    if (isSame) return undefined;
+    this.#written = state;
+    const form: QuorumStateForm =
+      this.#history.kraftVersion === 0
+        ? { kraftVersion: 0, voters: this.#history.voters.map(({ voterId }) => voterId) }
+        : { kraftVersion: 1 };
+    return this.#options.store.write(state, form);
+  }
+}

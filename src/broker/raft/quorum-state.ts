@@ -1,0 +1,96 @@
+/**
+ * The `quorum-state` file: a node's epoch, its vote and its leader. It is written before the node acts on it, so that
+ * no node leads or votes twice in an epoch.
+ */
+import { join } from 'node:path';
+import type { FileSystem } from '../../common/platform/files/file-system.ts';
+import { NO_DIRECTORY } from './replica-key.ts';
+
+const FILE = 'quorum-state';
+
+export interface QuorumState {
+  readonly leaderEpoch: number;
+  /** −1 if unknown. */
+  readonly leaderId: number;
+  /** −1 if the node has not voted in this epoch. */
+  readonly votedId: number;
+  readonly votedDirectoryId: string;
+}
+
+export const initialQuorumState: QuorumState = {
+  leaderEpoch: 0,
+  leaderId: -1,
+  votedId: -1,
+  votedDirectoryId: NO_DIRECTORY,
+};
+
+/**
+ * The file's version depends on kraft.version. With 0 the voters are static and listed in the file; with 1 they are in
+ * the log.
+ */
+export type QuorumStateForm =
+  | { readonly kraftVersion: 0; readonly voters: readonly number[] }
+  | { readonly kraftVersion: 1 };
+
+/** Stores the quorum state: in a file in production, in memory in tests. */
+export interface QuorumStateStore {
+  /** Undefined if nothing was written yet. */
+  read(): QuorumState | undefined;
+  write(state: QuorumState, form: QuorumStateForm): Promise<void>;
+}
+
+export function quorumStateFile(fs: FileSystem, directory: string): QuorumStateStore {
+  const path = join(directory, FILE);
+  return {
+    read() {
+      const data = fs.startup.readFile(path);
+      if (data === null) return undefined;
+      const text = data.toString('utf8');
+      try {
+        return parseQuorumState(text);
+      } catch (failure) {
+        throw new Error(`${path} is not a valid quorum state: ${text}`, { cause: failure });
+      }
+    },
+    write: (state, form) => fs.replaceFile(path, formatQuorumState(state, form)),
+  };
+}
+
+/** Exported for tests. */
+export function parseQuorumState(text: string): QuorumState {
+  const json: unknown = JSON.parse(text);
+  if (typeof json !== 'object' || json === null) throw new TypeError('not a JSON object');
+  const members = new Map<string, unknown>(Object.entries(json));
+  const number = (name: string): number => {
+    const member = members.get(name);
+    if (!Number.isInteger(member)) throw new TypeError(`${name} is not a whole number`);
+    return Number(member);
+  };
+  const version = number('data_version');
+  if (version !== 0 && version !== 1) throw new TypeError(`data_version is ${version}; it must be 0 or 1`);
+  const votedDirectoryId = members.get('votedDirectoryId');
+  return {
+    leaderEpoch: number('leaderEpoch'),
+    leaderId: number('leaderId'),
+    votedId: number('votedId'),
+    votedDirectoryId: typeof votedDirectoryId === 'string' ? votedDirectoryId : NO_DIRECTORY,
+  };
+}
+
+/** The static voters that the file lists. Undefined if there is no file, if it is invalid, or if the log has the voters. */
+export function rememberedVoters(fs: FileSystem, directory: string): readonly number[] | undefined {
+  const text = fs.startup.readFile(join(directory, FILE))?.toString('utf8') ?? '';
+  const [, entries] = /"currentVoters":\[(.*?)\]/.exec(text) ?? [];
+  return entries?.match(/\d+/g)?.map(Number);
+}
+
+/** Exported for tests. Names and order are those of Kafka's QuorumStateData. */
+export function formatQuorumState(state: QuorumState, form: QuorumStateForm): string {
+  const { leaderId, leaderEpoch, votedId, votedDirectoryId } = state;
+  if (form.kraftVersion === 1) {
+    return JSON.stringify({ leaderId, leaderEpoch, votedId, votedDirectoryId, data_version: 1 });
+  }
+  const currentVoters = form.voters.map((voterId) => ({ voterId }));
+  const applied = { appliedOffset: 0, currentVoters, data_version: 0 };
+  return JSON.stringify({ clusterId: '', leaderId, leaderEpoch, votedId, ...applied });
+}

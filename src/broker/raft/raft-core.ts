@@ -1,0 +1,449 @@
+/**
+ * One replica of the metadata log: its state, its log, and the ways in which both change. `raft-requests.ts` and
+ * `raft-poller.ts` decide about changes. `KRaftNode` runs their work one piece at a time, saves the state after each,
+ * and only then sends the messages.
+ */
+import { type ErrorName, KafkaError } from '../../../protocol/errors.ts';
+import { batches } from '../../../protocol/records/batch.ts';
+import { buildBatch } from '../../../protocol/records/builder.ts';
+import { buildKRaftControlBatch, type KRaftControl } from '../../../protocol/records/control.ts';
+import type { Clock } from '../../common/platform/clock.ts';
+import type { Logger } from '../../common/platform/logging/logger.ts';
+import type { Random } from '../../common/platform/random.ts';
+import { type EpochState, type Follower, leaderIdOf } from './epoch-state.ts';
+import { type LoggedBatch, loggedControl, readBatch, type Voters } from './logged-batch.ts';
+import type { LeaderView, OffsetAndEpoch, Peer, VoterEndpoint } from './messages.ts';
+import { PendingAppends } from './pending-appends.ts';
+import { QuorumMember } from './quorum-member.ts';
+import type { QuorumStateStore } from './quorum-state.ts';
+import type { RaftConfig } from './raft-config.ts';
+import type { RaftListener } from './raft-listener.ts';
+import { MAX_BATCH_BYTES, type RaftLog } from './raft-log.ts';
+import { readLog, readSnapshot, readSnapshotControls } from './replay.ts';
+import { NO_DIRECTORY, type ReplicaKey } from './replica-key.ts';
+import type { SnapshotStore } from './snapshot-store.ts';
+import { VoterHistory } from './voter-history.ts';
+import { isVoter, type Voter, voterWithId, withEndpoints } from './voter-set.ts';
+
+export interface RaftCoreOptions {
+  readonly local: ReplicaKey;
+  readonly clusterId: string;
+  readonly config: RaftConfig;
+  readonly log: RaftLog;
+  readonly snapshots: SnapshotStore;
+  readonly store: QuorumStateStore;
+  /** `controller.quorum.voters`. Used while the log contains no voters. */
+  readonly staticVoters: Voters;
+  /** The nodes that a replica asks while it knows no leader. */
+  readonly bootstrap: readonly Peer[];
+  /** Whether this replica asks to become a voter if it is none (`controller.quorum.auto.join.enable`). */
+  readonly joinsQuorum?: boolean;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly logger: Logger;
+  readonly listener: RaftListener;
+}
+
+export interface Appended {
+  readonly baseOffset: number;
+  readonly lastOffset: number;
+  /** Resolves when the batch is committed and was delivered to the listener. */
+  readonly committed: Promise<void>;
+}
+
+/** A fetch that waits for records. */
+export interface ParkedFetch {
+  readonly deadlineMs: number;
+  readonly isDue: () => boolean;
+  /** Checks the fetch again. */
+  readonly retry: () => void;
+}
+
+export class RaftCore {
+  readonly options: RaftCoreOptions;
+  readonly log: RaftLog;
+  readonly local: ReplicaKey;
+  readonly history: VoterHistory;
+  /** Fetches of followers that already have all records. */
+  readonly parked = new Set<ParkedFetch>();
+  /** Messages that are sent after the state was saved. */
+  outbox: (() => void)[] = [];
+  /** Called when there is something to flush or to send. */
+  onWork: () => void = () => {};
+  /** The replica's role in its epoch. */
+  readonly member: QuorumMember;
+  /** The offset of the next batch. Earlier batches are written or being written. */
+  nextOffset: number;
+  /** The epoch of the last batch. */
+  lastEpoch: number;
+  /** The committed offset, as far as this replica knows. */
+  highWatermark: number | undefined;
+  /** See `KRaftNode.leave`. */
+  isLeaving = false;
+  isShuttingDown = false;
+  /** The addresses of this node for other voters. Empty if they are those that the quorum knows. */
+  endpoints: readonly VoterEndpoint[] = [];
+  /** The batches that this replica has appended as leader. */
+  readonly pending: PendingAppends;
+  #nextDelivery: number | undefined;
+
+  private constructor(options: RaftCoreOptions, history: VoterHistory, lastEpoch: number) {
+    this.options = options;
+    this.log = options.log;
+    this.local = options.local;
+    this.pending = new PendingAppends(options.log);
+    this.history = history;
+    this.nextOffset = options.log.logEndOffset;
+    this.lastEpoch = lastEpoch;
+    const onLeft = (before: EpochState): void => this.#left(before);
+    this.member = new QuorumMember(options, history, () => this.lastEpoch, onLeft);
+  }
+
+  /**
+   * Reads the voters from the snapshot and the log. If the log ends before the newest snapshot, it is emptied and
+   * starts after the snapshot.
+   */
+  static async open(options: RaftCoreOptions): Promise<RaftCore> {
+    const { log, snapshots, staticVoters } = options;
+    const history = new VoterHistory(staticVoters);
+    const snapshot = snapshots.ids.at(-1);
+    if (snapshot !== undefined) {
+      const header = await readSnapshotControls(snapshots, snapshot);
+      history.loadSnapshot(header);
+      const isBehind = log.logEndOffset < snapshot.endOffset || (log.latestEpoch() ?? snapshot.epoch) < snapshot.epoch;
+      if (isBehind) await log.truncateFullyAndStartAt(snapshot.endOffset);
+    }
+    const from = Math.max(snapshot?.endOffset ?? 0, log.logStartOffset);
+    if (log.logStartOffset > (snapshot?.endOffset ?? 0)) {
+      throw new Error(
+        `the metadata log begins at offset ${log.logStartOffset}, but no snapshot contains the records before it: restore the ` +
+          '.checkpoint files of the directory',
+      );
+    }
+    for await (const view of readLog(log, from, log.logEndOffset)) {
+      if (view.isControl) history.add(readBatch(view).controls, view.baseOffset);
+    }
+    return new RaftCore(options, history, log.latestEpoch() ?? snapshot?.epoch ?? 0);
+  }
+
+  // State
+
+  get state(): EpochState {
+    return this.member.state;
+  }
+
+  get epoch(): number {
+    return this.state.epoch;
+  }
+
+  get nowMs(): number {
+    return this.options.clock.now();
+  }
+
+  get voters(): Voters {
+    return this.history.voters;
+  }
+
+  get isVoter(): boolean {
+    return isVoter(this.voters, this.local);
+  }
+
+  get isOnlyVoter(): boolean {
+    return this.voters.length === 1 && this.isVoter;
+  }
+
+  get leaderId(): number {
+    return leaderIdOf(this.state, this.local);
+  }
+
+  /** Whether this replica may append: it leads, and its epoch has begun. */
+  get mayAppend(): boolean {
+    return this.state.name === 'leader' && this.state.hasBegun && !this.state.mustResign;
+  }
+
+  /** Whether other voters do not know yet that this replica has resigned. */
+  get isResigning(): boolean {
+    const { state, voters, local } = this;
+    if (state.name !== 'resigned') return false;
+    return voters.some(({ voterId }) => voterId !== local.id && !state.acknowledged.has(voterId));
+  }
+
+  get endOffset(): OffsetAndEpoch {
+    return { endOffset: this.nextOffset, epoch: this.lastEpoch };
+  }
+
+  endpointsOf(id: number): readonly VoterEndpoint[] {
+    // A new leader tells the others its addresses before `beginEpoch` has stored them.
+    const isOwn = id === this.local.id && this.history.kraftVersion > 0;
+    return voterWithId(isOwn ? withEndpoints(this.voters, id, this.endpoints) : this.voters, id)?.endpoints ?? [];
+  }
+
+  /** The fields that every answer begins with. */
+  view(error: ErrorName = 'NONE'): LeaderView {
+    const { state, leaderId } = this;
+    let leaderEndpoints = leaderId < 0 ? [] : this.endpointsOf(leaderId);
+    if (state.name === 'follower') leaderEndpoints = state.leader.endpoints;
+    return { error, leaderId, leaderEpoch: this.epoch, leaderEndpoints };
+  }
+
+  #left(before: EpochState): void {
+    if (before.name === 'follower' && before.snapshot !== null) {
+      const { snapshot } = before;
+      this.outbox.push(() => void snapshot.abandon().catch(() => {}));
+    }
+    if (before.name === 'leader') this.#stopLeading(before.epoch, before.isAnnounced);
+  }
+
+  #stopLeading(epoch: number, wasAnnounced: boolean): void {
+    this.pending.lose();
+    for (const fetch of this.parked) fetch.retry();
+    this.parked.clear();
+    if (wasAnnounced) this.options.listener.onLeaderLost(epoch);
+  }
+
+  // Leading
+
+  /**
+   * Appends the first batch of an epoch, after the epoch was saved. It contains LeaderChange, and also the voters if
+   * the log has none yet or has another address for this one.
+   */
+  async beginEpoch(): Promise<void> {
+    const { state } = this;
+    if (state.name !== 'leader' || state.hasBegun) return;
+    const { voters, kraftVersion } = this.history;
+    const hadVoters = this.history.votersOffset !== undefined;
+    if (this.isOnlyVoter) {
+      await this.pending.settle();
+      state.progress.commitAll(this.nextOffset);
+      await this.commitAlone();
+    }
+    state.hasBegun = true;
+    const named = (voterId: number) => ({ voterId });
+    const value = {
+      leaderId: this.local.id,
+      voters: voters.map(({ voterId }) => named(voterId)),
+      grantingVoters: state.progress.granting.map(named),
+    };
+    const controls: KRaftControl[] = [{ type: 'leaderChange', value }];
+    const present = withEndpoints(voters, this.local.id, this.endpoints);
+    if (kraftVersion > 0 && (!hadVoters || present !== voters)) {
+      controls.push({ type: 'kraftVersion', value: { version: 0, kRaftVersion: kraftVersion } });
+      controls.push({ type: 'kraftVoters', value: { version: 0, voters: present } });
+    }
+    this.appendControls(controls);
+    await this.deliver();
+  }
+
+  /**
+   * Changes kraft.version from 0 to 1. From then on the log stores the voters with their directory ids. Only for the
+   * leader. Throws INVALID_UPDATE_VERSION until every other voter has told this leader its id.
+   */
+  upgradeVersion(): void {
+    const { state } = this;
+    const updates = state.name === 'leader' ? state.updates : new Map<number, Voter>();
+    const voters = withEndpoints(this.voters, this.local.id, this.endpoints).map((voter) =>
+      voter.voterId === this.local.id
+        ? { ...voter, voterDirectoryId: this.local.directoryId }
+        : (updates.get(voter.voterId) ?? voter),
+    );
+    if (voters.some(({ voterDirectoryId }) => voterDirectoryId === NO_DIRECTORY)) {
+      throw new KafkaError(
+        'INVALID_UPDATE_VERSION',
+        'Invalid upgrade of kraft.version to KRAFT_VERSION_1 because not all of the voters support it',
+      );
+    }
+    this.appendControls([
+      { type: 'kraftVersion', value: { version: 0, kRaftVersion: 1 } },
+      { type: 'kraftVoters', value: { version: 0, voters } },
+    ]);
+  }
+
+  /** Only for the leader. */
+  appendControls(controls: readonly KRaftControl[]): Appended {
+    const timestamp = this.nowMs;
+    const at = { baseOffset: this.nextOffset, timestamp, leaderEpoch: this.epoch };
+    const logged = controls.map(loggedControl);
+    const content = { timestamp, controls: logged, frames: [] };
+    const appended = this.#append(buildKRaftControlBatch(controls, at), controls.length, content);
+    this.history.add(logged, appended.baseOffset);
+    return appended;
+  }
+
+  /** Appends one batch of metadata records. Only for the leader. */
+  appendFrames(frames: readonly Buffer[]): Appended {
+    const timestamp = this.nowMs;
+    const buffer = buildBatch(
+      frames.map((value) => ({ timestamp, key: null, value })),
+      { baseOffset: this.nextOffset, partitionLeaderEpoch: this.epoch },
+    );
+    return this.#append(buffer, frames.length, { timestamp, controls: [], frames });
+  }
+
+  /** Throws RECORD_LIST_TOO_LARGE for a batch that is too large for the log. Otherwise the log itself would fail. */
+  #append(buffer: Buffer, count: number, content: Pick<LoggedBatch, 'timestamp' | 'controls' | 'frames'>): Appended {
+    if (buffer.length > MAX_BATCH_BYTES) {
+      throw new KafkaError('RECORD_LIST_TOO_LARGE', `a batch of the metadata log has at most ${MAX_BATCH_BYTES} bytes`);
+    }
+    const { epoch } = this;
+    const baseOffset = this.nextOffset;
+    const lastOffset = baseOffset + count - 1;
+    const batch: LoggedBatch = { ...content, baseOffset, lastOffset, epoch };
+    this.nextOffset = lastOffset + 1;
+    this.lastEpoch = epoch;
+    const committed = this.pending.append(batch, buffer);
+    this.onWork();
+    return { baseOffset, lastOffset, committed };
+  }
+
+  /** The leader's own log is durable up to this offset. */
+  async flushed({ endOffset, epoch }: OffsetAndEpoch): Promise<void> {
+    const { state } = this;
+    if (state.name !== 'leader' || state.epoch !== epoch) return;
+    if (state.progress.flushed(endOffset, this.voters)) await this.advanceHighWatermark();
+  }
+
+  /** Commits what a majority has. Only for the leader. */
+  async advanceHighWatermark(): Promise<void> {
+    if (this.state.name !== 'leader') return;
+    const { highWatermark } = this.state.progress;
+    if (highWatermark === undefined) return;
+    this.commitTo(highWatermark);
+    await this.deliver();
+  }
+
+  // Committing
+
+  commitTo(offset: number): void {
+    const reached = Math.min(offset, this.nextOffset);
+    if (reached <= (this.highWatermark ?? -1)) return;
+    this.highWatermark = reached;
+    this.log.updateHighWatermark(reached);
+  }
+
+  /** In a quorum of one, everything in the log is committed: no other voter could have different records. */
+  async commitAlone(): Promise<void> {
+    this.commitTo(this.nextOffset);
+    await this.deliver();
+  }
+
+  /**
+   * Delivers committed records to the listener: first a snapshot if the log does not reach back far enough, then
+   * batches.
+   */
+  async deliver(): Promise<void> {
+    const { listener, snapshots } = this.options;
+    const snapshot = snapshots.ids.at(-1);
+    const next = this.#nextDelivery;
+    if (snapshot !== undefined && snapshot.endOffset > 0 && (next === undefined || next < this.log.logStartOffset)) {
+      listener.onSnapshot(await readSnapshot(snapshots, snapshot), snapshot);
+      this.#nextDelivery = snapshot.endOffset;
+      this.commitTo(snapshot.endOffset);
+    }
+    this.#nextDelivery ??= this.log.logStartOffset;
+    const until = this.highWatermark ?? 0;
+    while (this.#nextDelivery < until) {
+      const own = this.pending.first;
+      if (own !== undefined && own.baseOffset <= this.#nextDelivery) {
+        if (own.lastOffset >= until) break;
+        listener.onCommitted(own);
+        this.pending.commitFirst();
+        this.#nextDelivery = own.lastOffset + 1;
+        continue;
+      }
+      const end = Math.min(until, own?.baseOffset ?? until);
+      const before: number = this.#nextDelivery;
+      for await (const view of readLog(this.log, this.#nextDelivery, end)) {
+        if (view.lastOffset >= until) break;
+        listener.onCommitted(readBatch(view));
+        this.#nextDelivery = view.lastOffset + 1;
+      }
+      if (this.#nextDelivery === before) break;
+    }
+    const { state } = this;
+    if (state.name === 'leader' && state.hasBegun && !state.isAnnounced) {
+      if (this.#nextDelivery < state.progress.epochStartOffset || this.highWatermark === undefined) return;
+      state.isAnnounced = true;
+      listener.onLeader(state.epoch);
+    }
+  }
+
+  // Following
+
+  /** Appends batches from the leader. They are durable when this resolves. */
+  async appendAsFollower(records: readonly Buffer[]): Promise<void> {
+    const bytes = records.length === 1 ? records[0]! : Buffer.concat(records);
+    const all = [...batches(bytes)];
+    const last = all.at(-1);
+    if (last === undefined) return;
+    if (all[0]!.baseOffset !== this.nextOffset) {
+      throw new Error(`the leader sent offset ${all[0]!.baseOffset} instead of ${this.nextOffset}`);
+    }
+    const controls = all.filter((view) => view.isControl).map(readBatch);
+    const { nextOffset, partitionLeaderEpoch } = last;
+    await this.log.appendAsFollower(bytes);
+    for (const batch of controls) this.history.add(batch.controls, batch.baseOffset);
+    this.nextOffset = nextOffset;
+    this.lastEpoch = partitionLeaderEpoch;
+    await this.log.flush();
+  }
+
+  /** Cuts the log where it differs from the leader's, or where the leader wants to compare next. */
+  async truncate(diverging: OffsetAndEpoch): Promise<void> {
+    const own = this.endOffsetForEpoch(diverging.epoch);
+    const end = Math.min(
+      this.nextOffset,
+      own.endOffset,
+      own.epoch === diverging.epoch ? diverging.endOffset : Infinity,
+    );
+    if (end < (this.highWatermark ?? 0)) {
+      throw new Error(
+        `the leader of epoch ${this.epoch} has the metadata log end at offset ${end}, below ${this.highWatermark}, ` +
+          'which is committed',
+      );
+    }
+    this.options.logger.info(
+      { nodeId: this.local.id, from: this.nextOffset, to: end },
+      'truncating the metadata log to match that of the leader',
+    );
+    await this.log.truncateTo(end);
+    this.#endsAt(end);
+  }
+
+  /** A snapshot from the leader is complete. The log starts after it. */
+  async beginBehindSnapshot(id: OffsetAndEpoch): Promise<void> {
+    await this.log.truncateFullyAndStartAt(id.endOffset);
+    this.history.loadSnapshot(await readSnapshotControls(this.options.snapshots, id));
+    this.nextOffset = id.endOffset;
+    this.lastEpoch = id.epoch;
+    this.highWatermark = undefined;
+    this.commitTo(id.endOffset);
+    await this.deliver();
+  }
+
+  #endsAt(end: number): void {
+    this.history.truncateTo(end);
+    this.nextOffset = end;
+    this.lastEpoch = this.log.latestEpoch() ?? this.options.snapshots.ids.at(-1)?.epoch ?? 0;
+  }
+
+  /** The end offset of the largest epoch up to `epoch` in this log. If the log has none, the end of its snapshot. */
+  endOffsetForEpoch(epoch: number): OffsetAndEpoch {
+    const first = this.earliestSnapshot;
+    const ended = this.log.endOffsetForEpoch(epoch);
+    if (ended === null) return this.endOffset;
+    if (first !== undefined && ended.endOffset === this.log.logStartOffset && first.endOffset === ended.endOffset) {
+      return first;
+    }
+    return { endOffset: ended.endOffset, epoch: ended.leaderEpoch };
+  }
+
+  /** The oldest snapshot that the log continues. */
+  get earliestSnapshot(): OffsetAndEpoch | undefined {
+    return this.options.snapshots.ids.find(({ endOffset }) => endOffset >= this.log.logStartOffset);
+  }
+
+  keepFollowing(state: Follower): void {
+    state.hasFetched = true;
+    state.deadlineMs = this.nowMs + this.options.config.fetchTimeoutMs;
+  }
+}

@@ -1,0 +1,45 @@
+import { METADATA_TOPIC } from '../log/directories/file-names.ts';
+
+export { METADATA_TOPIC };
+
+/** The functions of the metadata log that the quorum needs. `Log` in `src/broker/log` implements them. */
+export interface RaftLog {
+  readonly logStartOffset: number;
+  readonly logEndOffset: number;
+  /** The total size of the segment files. */
+  readonly sizeInBytes: number;
+  /** Appends whole batches. `baseOffset` is the offset of the first one. */
+  appendAsLeader(
+    records: Buffer,
+    options: { readonly leaderEpoch: number; readonly origin: 'raft' },
+  ): Promise<{ readonly baseOffset: number; readonly lastOffset: number }>;
+  /** Appends batches with their existing offsets and epochs. */
+  appendAsFollower(records: Buffer): Promise<unknown>;
+  read(
+    startOffset: number,
+    options: { readonly maxBytes: number; readonly minOneMessage: boolean; readonly isolation: 'logEnd' },
+  ): Promise<{ readonly records: readonly Buffer[] }>;
+  updateHighWatermark(offset: number): void;
+  /** The epoch of the latest batch; undefined if the log is empty. */
+  latestEpoch(): number | undefined;
+  /** The end of the largest epoch up to `epoch`; null if `epoch` is above the latest. */
+  endOffsetForEpoch(epoch: number): { readonly leaderEpoch: number; readonly endOffset: number } | null;
+  /** Removes all records from `offset` on. */
+  truncateTo(offset: number): Promise<void>;
+  /** Removes all records. The next batch begins at `offset`. */
+  truncateFullyAndStartAt(offset: number): Promise<void>;
+  /** Records below `offset` are in a snapshot and are no longer served. */
+  incrementLogStartOffset(offset: number): void;
+  /** Removes segments below the log start. */
+  deleteOldSegments(): Promise<number>;
+  /** Resolves when all appended records are on disk. */
+  flush(): Promise<void>;
+  close(): Promise<void>;
+}
+
+/** Kafka's maximum size of a batch in the metadata log, plus its header. */
+export const MAX_BATCH_BYTES = 8 * 1024 * 1024 + 1024;
+
+/** Kafka's fixed topic id of the metadata log. */
+export const METADATA_TOPIC_ID = 'AAAAAAAAAAAAAAAAAAAAAQ';
+export const METADATA_DIRECTORY = `${METADATA_TOPIC}-0`;

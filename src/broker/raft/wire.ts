@@ -1,0 +1,269 @@
+/** Converts the replicas' requests and responses to and from Kafka's messages. */
+import { errorName } from '../../../protocol/errors.ts';
+import { fetchRequest, fetchResponse } from '../../../protocol/schema/01-fetch.ts';
+import { apiVersionsRequest, apiVersionsResponse } from '../../../protocol/schema/18-api-versions.ts';
+import { voteRequest, voteResponse } from '../../../protocol/schema/52-vote.ts';
+import { beginQuorumEpochRequest, beginQuorumEpochResponse } from '../../../protocol/schema/53-begin-quorum-epoch.ts';
+import { endQuorumEpochRequest, endQuorumEpochResponse } from '../../../protocol/schema/54-end-quorum-epoch.ts';
+import { fetchSnapshotRequest, fetchSnapshotResponse } from '../../../protocol/schema/59-fetch-snapshot.ts';
+import { addRaftVoterRequest, addRaftVoterResponse } from '../../../protocol/schema/80-add-raft-voter.ts';
+import { removeRaftVoterRequest, removeRaftVoterResponse } from '../../../protocol/schema/81-remove-raft-voter.ts';
+import { updateRaftVoterRequest, updateRaftVoterResponse } from '../../../protocol/schema/82-update-raft-voter.ts';
+import type { Decoded, Encodable, Message } from '../../../protocol/schema/table.ts';
+import { DecodeError } from '../../../protocol/wire/decode-error.ts';
+import type { LeaderView, OffsetAndEpoch, RaftApi, RequestOf, ResponseOf, VoterEndpoint } from './messages.ts';
+import { METADATA_TOPIC, METADATA_TOPIC_ID } from './raft-log.ts';
+
+/** A pair of Kafka messages. `encode` sets all fields; those that a version lacks are left out. */
+export interface Exchange<A extends RaftApi, Req extends Message = Message, Res extends Message = Message> {
+  readonly request: Req;
+  readonly response: Res;
+  encode(request: RequestOf<A>): Encodable<Req>;
+  /**
+   * `listenerName` is the listener that was asked; answers contain addresses of that listener only. Throws
+   * `DecodeError`.
+   */
+  decode(response: Decoded<Res>, listenerName: string): ResponseOf<A>;
+}
+
+export type Exchanged = { readonly [A in RaftApi]: Exchange<A> };
+
+const KRAFT_VERSION = 'kraft.version';
+const NAME = 'samsa';
+
+/** Declares an exchange for type inference. The types are erased here, because each codec belongs to its own schema. */
+function exchange<A extends RaftApi, Req extends Message, Res extends Message>(
+  definition: Exchange<A, Req, Res>,
+): Exchange<A> {
+  return definition as unknown as Exchange<A>;
+}
+
+export const exchanges: Exchanged = {
+  vote: exchange<'vote', typeof voteRequest, typeof voteResponse>({
+    request: voteRequest,
+    response: voteResponse,
+    encode: ({ clusterId, voter, replica, replicaEpoch, lastOffset, lastOffsetEpoch, preVote }) => ({
+      clusterId,
+      voterId: voter.id,
+      topics: topic({
+        partitionIndex: 0,
+        replicaEpoch,
+        replicaId: replica.id,
+        replicaDirectoryId: replica.directoryId,
+        voterDirectoryId: voter.directoryId,
+        lastOffset,
+        lastOffsetEpoch,
+        preVote,
+      }),
+    }),
+    decode(response, listenerName) {
+      const partition = onlyPartition(response);
+      return { ...view(response, partition, listenerName), voteGranted: partition?.voteGranted ?? false };
+    },
+  }),
+  beginQuorumEpoch: exchange<'beginQuorumEpoch', typeof beginQuorumEpochRequest, typeof beginQuorumEpochResponse>({
+    request: beginQuorumEpochRequest,
+    response: beginQuorumEpochResponse,
+    encode: ({ clusterId, voter, leaderId, leaderEpoch, leaderEndpoints }) => ({
+      clusterId,
+      voterId: voter.id,
+      topics: topic({ partitionIndex: 0, voterDirectoryId: voter.directoryId, leaderId, leaderEpoch }),
+      leaderEndpoints: [...leaderEndpoints],
+    }),
+    decode: (response, listenerName) => view(response, onlyPartition(response), listenerName),
+  }),
+  endQuorumEpoch: exchange<'endQuorumEpoch', typeof endQuorumEpochRequest, typeof endQuorumEpochResponse>({
+    request: endQuorumEpochRequest,
+    response: endQuorumEpochResponse,
+    encode: ({ clusterId, leaderId, leaderEpoch, preferredCandidates, leaderEndpoints }) => ({
+      clusterId,
+      topics: topic({
+        partitionIndex: 0,
+        leaderId,
+        leaderEpoch,
+        preferredSuccessors: preferredCandidates.map(({ id }) => id),
+        preferredCandidates: preferredCandidates.map(({ id, directoryId }) => ({
+          candidateId: id,
+          candidateDirectoryId: directoryId,
+        })),
+      }),
+      leaderEndpoints: [...leaderEndpoints],
+    }),
+    decode: (response, listenerName) => view(response, onlyPartition(response), listenerName),
+  }),
+  fetch: exchange<'fetch', typeof fetchRequest, typeof fetchResponse>({
+    request: fetchRequest,
+    response: fetchResponse,
+    encode: ({
+      clusterId,
+      replica,
+      currentLeaderEpoch,
+      fetchOffset,
+      lastFetchedEpoch,
+      maxWaitMs,
+      maxBytes,
+      highWatermark,
+    }) => ({
+      clusterId,
+      replicaState: { replicaId: replica.id },
+      maxWaitMs,
+      minBytes: 0,
+      maxBytes,
+      topics: [
+        {
+          topicId: METADATA_TOPIC_ID,
+          partitions: [
+            {
+              partition: 0,
+              currentLeaderEpoch,
+              fetchOffset,
+              lastFetchedEpoch,
+              partitionMaxBytes: maxBytes,
+              replicaDirectoryId: replica.directoryId,
+              ...(highWatermark === undefined ? {} : { highWatermark: BigInt(highWatermark) }),
+            },
+          ],
+        },
+      ],
+    }),
+    decode(response, listenerName) {
+      const partition = response.responses[0]?.partitions[0];
+      requireAnswer(response.errorCode, partition);
+      return {
+        ...view(response, partition && { ...partition.currentLeader, errorCode: partition.errorCode }, listenerName),
+        highWatermark: partition?.highWatermark ?? -1,
+        logStartOffset: partition?.logStartOffset ?? -1,
+        divergingEpoch: meant(partition?.divergingEpoch),
+        snapshotId: meant(partition?.snapshotId),
+        records: partition?.records == null || partition.records.length === 0 ? [] : [partition.records],
+      };
+    },
+  }),
+  fetchSnapshot: exchange<'fetchSnapshot', typeof fetchSnapshotRequest, typeof fetchSnapshotResponse>({
+    request: fetchSnapshotRequest,
+    response: fetchSnapshotResponse,
+    encode: ({ clusterId, replica, currentLeaderEpoch, snapshotId, position, maxBytes }) => ({
+      clusterId,
+      replicaId: replica.id,
+      maxBytes,
+      topics: [
+        {
+          name: METADATA_TOPIC,
+          partitions: [
+            { partition: 0, currentLeaderEpoch, snapshotId, position, replicaDirectoryId: replica.directoryId },
+          ],
+        },
+      ],
+    }),
+    decode(response, listenerName) {
+      const partition = onlyPartition(response);
+      const { snapshotId = { endOffset: -1, epoch: -1 }, size = 0, position = 0 } = partition ?? {};
+      return {
+        ...view(response, partition && { ...partition.currentLeader, errorCode: partition.errorCode }, listenerName),
+        snapshotId,
+        size,
+        position,
+        bytes: partition?.unalignedRecords ?? Buffer.alloc(0),
+      };
+    },
+  }),
+  addVoter: exchange<'addVoter', typeof addRaftVoterRequest, typeof addRaftVoterResponse>({
+    request: addRaftVoterRequest,
+    response: addRaftVoterResponse,
+    encode: ({ clusterId, timeoutMs, voter, endpoints, ackWhenCommitted }) => ({
+      clusterId,
+      timeoutMs,
+      ackWhenCommitted,
+      voterId: voter.id,
+      voterDirectoryId: voter.directoryId,
+      listeners: [...endpoints],
+    }),
+    decode: ({ errorCode, errorMessage }) => ({ error: errorName(errorCode), message: errorMessage }),
+  }),
+  removeVoter: exchange<'removeVoter', typeof removeRaftVoterRequest, typeof removeRaftVoterResponse>({
+    request: removeRaftVoterRequest,
+    response: removeRaftVoterResponse,
+    encode: ({ clusterId, voter }) => ({ clusterId, voterId: voter.id, voterDirectoryId: voter.directoryId }),
+    decode: ({ errorCode, errorMessage }) => ({ error: errorName(errorCode), message: errorMessage }),
+  }),
+  updateVoter: exchange<'updateVoter', typeof updateRaftVoterRequest, typeof updateRaftVoterResponse>({
+    request: updateRaftVoterRequest,
+    response: updateRaftVoterResponse,
+    encode: ({ clusterId, currentLeaderEpoch, voter, endpoints, kraftVersions }) => ({
+      clusterId,
+      currentLeaderEpoch,
+      voterId: voter.id,
+      voterDirectoryId: voter.directoryId,
+      listeners: [...endpoints],
+      kRaftVersionFeature: {
+        minSupportedVersion: kraftVersions.minVersion,
+        maxSupportedVersion: kraftVersions.maxVersion,
+      },
+    }),
+    decode({ errorCode, currentLeader }, listenerName) {
+      const { leaderId, leaderEpoch, host, port } = currentLeader;
+      const leaderEndpoints = host === '' ? [] : [{ name: listenerName, host, port }];
+      return { error: errorName(errorCode), leaderId, leaderEpoch, leaderEndpoints };
+    },
+  }),
+  apiVersions: exchange<'apiVersions', typeof apiVersionsRequest, typeof apiVersionsResponse>({
+    request: apiVersionsRequest,
+    response: apiVersionsResponse,
+    encode: () => ({ clientSoftwareName: NAME, clientSoftwareVersion: NAME }),
+    decode({ errorCode, supportedFeatures }) {
+      const kraft = supportedFeatures.find(({ name }) => name === KRAFT_VERSION);
+      return {
+        error: errorName(errorCode),
+        kraftVersions: kraft && { minVersion: kraft.minVersion, maxVersion: kraft.maxVersion },
+      };
+    },
+  }),
+};
+
+function topic<P>(partition: P): { topicName: string; partitions: P[] }[] {
+  return [{ topicName: METADATA_TOPIC, partitions: [partition] }];
+}
+
+/** The partition of the metadata log; undefined if the whole request was refused. */
+function onlyPartition<P>(response: {
+  readonly errorCode: number;
+  readonly topics: readonly { readonly partitions: readonly P[] }[];
+}): P | undefined {
+  const partition = response.topics[0]?.partitions[0];
+  requireAnswer(response.errorCode, partition);
+  return partition;
+}
+
+function requireAnswer(errorCode: number, partition: unknown): void {
+  if (partition === undefined && errorCode === 0)
+    throw new DecodeError('the response has no partition __cluster_metadata-0');
+}
+
+interface Leadership {
+  readonly errorCode: number;
+  readonly leaderId: number;
+  readonly leaderEpoch: number;
+}
+
+/** The leader in the response; unknown if the whole request was refused. */
+function view(
+  response: {
+    readonly errorCode: number;
+    readonly nodeEndpoints: readonly { readonly nodeId: number; readonly host: string; readonly port: number }[];
+  },
+  partition: Leadership | undefined,
+  listenerName: string,
+): LeaderView {
+  const { leaderId, leaderEpoch } = partition ?? { leaderId: -1, leaderEpoch: -1 };
+  const errorCode = response.errorCode === 0 ? (partition?.errorCode ?? 0) : response.errorCode;
+  const leaderEndpoints: VoterEndpoint[] = response.nodeEndpoints
+    .filter(({ nodeId }) => nodeId === leaderId)
+    .map(({ host, port }) => ({ name: listenerName, host, port }));
+  return { error: errorName(errorCode), leaderId, leaderEpoch, leaderEndpoints };
+}
+
+/** If the field is missing, all its values are −1. */
+function meant(offset: OffsetAndEpoch | undefined): OffsetAndEpoch | undefined {
+  if (offset === undefined || (offset.endOffset < 0 && offset.epoch < 0)) return undefined;
+  return { endOffset: offset.endOffset, epoch: offset.epoch };
+}

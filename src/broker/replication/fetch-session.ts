@@ -1,0 +1,299 @@
+import { ErrorCode } from '../../../protocol/errors.ts';
+import { ZERO_UUID } from '../../../protocol/wire/uuid-text.ts';
+import { FairPool } from '../../common/collections/fair-pool.ts';
+import type { Clock } from '../../common/platform/clock.ts';
+import type { Random } from '../../common/platform/random.ts';
+import { FOLLOWERS } from './fetch-memory.ts';
+import type { FetchPartition, FetchPartitionOutcome } from './partition-read.ts';
+
+interface CachedPartition {
+  request: FetchPartition;
+  highWatermark: number;
+  logStartOffset: number;
+}
+
+interface FetchSession {
+  readonly id: number;
+  readonly usesTopicIds: boolean;
+  readonly owner: string;
+  /** What its partitions are charged. */
+  bytes: number;
+  readonly createdMs: number;
+  readonly partitions: Map<string, CachedPartition>;
+  lastUsedMs: number;
+  epoch: number;
+  /** Ends the wait of the latest fetch. */
+  endWait: () => void;
+}
+
+export interface FetchSessionRequest {
+  readonly sessionId: number;
+  readonly sessionEpoch: number;
+  readonly usesTopicIds: boolean;
+  /** The client of a new session. `FOLLOWERS` have no share, and consumers cannot evict their sessions. */
+  readonly owner: () => string;
+  readonly partitions: readonly FetchPartition[];
+  readonly forgotten: readonly Pick<FetchPartition, 'topic' | 'topicId' | 'partition'>[];
+}
+
+/** The partitions that a fetch reads, and the selection of results for its answer. */
+export interface FetchContext {
+  readonly errorCode: number;
+  /** For an answer without `settle`, which leaves the session as it is; 0 if the fetch continues no session. */
+  readonly sessionId: number;
+  readonly partitions: readonly FetchPartition[];
+  /**
+   * The fetch waits for records. The next one of the session may come on the same connection before the answer, because
+   * a follower has more to fetch. It calls `end`, or it would wait as well.
+   */
+  waits(end: () => void): void;
+  /**
+   * Updates the session with the results, in order of `partitions`. Returns the session id and which results to send.
+   */
+  settle(outcomes: readonly FetchPartitionOutcome[]): { errorCode: number; sessionId: number; send: boolean[] };
+}
+
+const NO_SESSION = 0;
+const INITIAL_EPOCH = 0;
+const FINAL_EPOCH = -1;
+/**
+ * A session that was unused for this time can be evicted by any new one (Kafka's
+ * MIN_INCREMENTAL_FETCH_SESSION_EVICTION_MS).
+ */
+const STALE_AFTER_MS = 120_000;
+/** The memory for the sessions of consumers, who may name any partition, also those that do not exist. */
+const MAX_BYTES = 128 * 1024 * 1024;
+/** A cached partition with its last request and result, without its topic name. */
+const PARTITION_BYTES = 500;
+
+/**
+ * Incremental fetch sessions (KIP-227), limited by `max.incremental.fetch.session.cache.slots`. A consumer beyond its share of the
+ * slots or the memory gets no session, and sends full fetches.
+ */
+export class FetchSessionCache {
+  readonly #slots: FairPool;
+  readonly #memory = new FairPool(MAX_BYTES);
+  readonly #clock: Clock;
+  readonly #random: Random;
+  readonly #sessions = new Map<number, FetchSession>();
+
+  constructor({ slots, clock, random }: { slots: number; clock: Clock; random: Random }) {
+    this.#slots = new FairPool(slots);
+    this.#clock = clock;
+    this.#random = random;
+  }
+
+  get size(): number {
+    return this.#sessions.size;
+  }
+
+  /** The context for a fetch: without a session, the start of a session, its next step, or an error. */
+  context(request: FetchSessionRequest): FetchContext {
+    if (request.sessionEpoch === INITIAL_EPOCH || request.sessionEpoch === FINAL_EPOCH) {
+      this.#remove(this.#sessions.get(request.sessionId));
+      return request.sessionEpoch === FINAL_EPOCH ? sessionless(request.partitions) : this.#full(request);
+    }
+    const session = this.#sessions.get(request.sessionId);
+    if (session === undefined) return failed(ErrorCode.FETCH_SESSION_ID_NOT_FOUND);
+    if (session.epoch !== request.sessionEpoch) return failed(ErrorCode.INVALID_FETCH_SESSION_EPOCH);
+    if (session.usesTopicIds !== request.usesTopicIds) return failed(ErrorCode.FETCH_SESSION_TOPIC_ID_ERROR);
+    session.endWait();
+    return this.#incremental(session, request);
+  }
+
+  #full(request: FetchSessionRequest): FetchContext {
+    return {
+      errorCode: ErrorCode.NONE,
+      sessionId: NO_SESSION,
+      partitions: request.partitions,
+      waits: () => {},
+      settle: (outcomes) => {
+        const session = this.#create(request);
+        if (session !== undefined) {
+          request.partitions.forEach((partition, i) => {
+            const { logStartOffset } = outcomes[i]!;
+            const highWatermark = knownHighWatermark(outcomes[i]!);
+            session.partitions.set(keyOf(partition), { request: partition, highWatermark, logStartOffset });
+          });
+        }
+        return { errorCode: ErrorCode.NONE, sessionId: session?.id ?? NO_SESSION, send: outcomes.map(() => true) };
+      },
+    };
+  }
+
+  #incremental(session: FetchSession, request: FetchSessionRequest): FetchContext {
+    let addedBytes = 0;
+    for (const partition of request.partitions) {
+      const cached = session.partitions.get(keyOf(partition));
+      if (cached === undefined) {
+        addedBytes += bytesOf(partition);
+        session.partitions.set(keyOf(partition), { request: partition, highWatermark: -1, logStartOffset: -1 });
+      } else {
+        cached.request = partition;
+        // It may follow the partition anew, and have ignored the answers to its earlier requests.
+        if (session.owner === FOLLOWERS) cached.highWatermark = -1;
+      }
+    }
+    for (const partition of request.forgotten) {
+      if (session.partitions.delete(keyOf(partition))) addedBytes -= bytesOf(partition);
+    }
+    if (session.partitions.size === 0) {
+      this.#remove(session);
+      return sessionless([]);
+    }
+    if (addedBytes !== 0 && session.owner !== FOLLOWERS) {
+      if (!this.#memory.tryTake(session.owner, addedBytes)) {
+        this.#remove(session);
+        return failed(ErrorCode.FETCH_SESSION_ID_NOT_FOUND);
+      }
+      session.bytes += addedBytes;
+    }
+    session.epoch = nextEpoch(session.epoch);
+    session.lastUsedMs = this.#clock.now();
+    session.endWait = () => {};
+    const expectedEpoch = session.epoch;
+    const cached = [...session.partitions.values()];
+    return {
+      errorCode: ErrorCode.NONE,
+      sessionId: session.id,
+      partitions: cached.map(({ request }) => request),
+      waits: (end) => {
+        session.endWait = end;
+      },
+      settle: (outcomes) => {
+        if (session.epoch !== expectedEpoch) {
+          return {
+            errorCode: ErrorCode.INVALID_FETCH_SESSION_EPOCH,
+            sessionId: NO_SESSION,
+            send: outcomes.map(() => false),
+          };
+        }
+        const send = cached.map((partition, i) => updateCached(session, partition, outcomes[i]!));
+        return { errorCode: ErrorCode.NONE, sessionId: session.id, send };
+      },
+    };
+  }
+
+  #create(request: FetchSessionRequest): FetchSession | undefined {
+    const { partitions } = request;
+    if (partitions.length === 0) return undefined;
+    const owner = request.owner();
+    const bytes = owner === FOLLOWERS ? 0 : partitions.reduce((sum, partition) => sum + bytesOf(partition), 0);
+    if (!this.#makeRoom(owner, partitions.length, bytes) || !this.#memory.tryTake(owner, bytes)) return undefined;
+    this.#slots.take(owner);
+    const now = this.#clock.now();
+    const session: FetchSession = {
+      id: this.#newId(),
+      usesTopicIds: request.usesTopicIds,
+      owner,
+      bytes,
+      createdMs: now,
+      partitions: new Map(),
+      lastUsedMs: now,
+      epoch: nextEpoch(INITIAL_EPOCH),
+      endWait: () => {},
+    };
+    this.#sessions.set(session.id, session);
+    return session;
+  }
+
+  #remove(session: FetchSession | undefined): void {
+    if (session === undefined) return;
+    this.#sessions.delete(session.id);
+    this.#slots.release(session.owner);
+    this.#memory.release(session.owner, session.bytes);
+  }
+
+  #newId(): number {
+    for (;;) {
+      const id = this.#random.bytes(4).readInt32BE() & 0x7fffffff;
+      if (id !== NO_SESSION && !this.#sessions.has(id)) return id;
+    }
+  }
+
+  /** Evicts an unused session, or one with lower priority than the new one. Returns false if there is none. */
+  #makeRoom(owner: string, numPartitions: number, bytes: number): boolean {
+    const isFollower = owner === FOLLOWERS;
+    const hasSlot = this.#slots.used < this.#slots.capacity;
+    if (hasSlot && (isFollower || (this.#slots.available(owner) > 0 && this.#memory.available(owner) >= bytes)))
+      return true;
+    const now = this.#clock.now();
+    let oldest: FetchSession | undefined;
+    let cheapest: FetchSession | undefined;
+    for (const session of this.#sessions.values()) {
+      if (oldest === undefined || session.lastUsedMs < oldest.lastUsedMs) oldest = session;
+      const settled = now - session.createdMs > STALE_AFTER_MS;
+      const ofConsumer = session.owner !== FOLLOWERS;
+      // With a free slot, the client is beyond its share, and must not displace others.
+      const evictable = isFollower
+        ? ofConsumer || settled
+        : settled && ofConsumer && (!hasSlot || session.owner === owner);
+      if (evictable && (cheapest === undefined || session.partitions.size < cheapest.partitions.size))
+        cheapest = session;
+    }
+    let victim: FetchSession | undefined;
+    if (oldest !== undefined && now - oldest.lastUsedMs > STALE_AFTER_MS) victim = oldest;
+    else if (cheapest !== undefined && (isFollower || numPartitions > cheapest.partitions.size)) {
+      victim = cheapest;
+    }
+    this.#remove(victim);
+    return victim !== undefined;
+  }
+}
+
+function keyOf({ topic, topicId, partition }: Pick<FetchPartition, 'topic' | 'topicId' | 'partition'>): string {
+  return `${partition}/${topicId === ZERO_UUID ? (topic ?? '') : topicId}`;
+}
+
+/** The same for all requests with the same `keyOf`. */
+function bytesOf({ topic, topicId }: Pick<FetchPartition, 'topic' | 'topicId'>): number {
+  return PARTITION_BYTES + (topicId === ZERO_UUID ? 2 * (topic?.length ?? 0) : 0);
+}
+
+/** 2^31 − 1 is followed by 1, because 0 and −1 have special meanings. */
+function nextEpoch(epoch: number): number {
+  return epoch === 0x7fffffff ? 1 : epoch + 1;
+}
+
+function sessionless(partitions: readonly FetchPartition[]): FetchContext {
+  return {
+    errorCode: ErrorCode.NONE,
+    sessionId: NO_SESSION,
+    partitions,
+    waits: () => {},
+    settle: (outcomes) => ({ errorCode: ErrorCode.NONE, sessionId: NO_SESSION, send: outcomes.map(() => true) }),
+  };
+}
+
+function failed(errorCode: number): FetchContext {
+  return {
+    errorCode,
+    sessionId: NO_SESSION,
+    partitions: [],
+    waits: () => {},
+    settle: () => ({ errorCode, sessionId: NO_SESSION, send: [] }),
+  };
+}
+
+/**
+ * The high watermark that the client has after this result. It ignores that of an error or of a diverging epoch, so the next
+ * result must be sent even if nothing else has changed.
+ */
+function knownHighWatermark({ errorCode, mustTell, highWatermark }: FetchPartitionOutcome): number {
+  return errorCode !== ErrorCode.NONE || mustTell ? -1 : highWatermark;
+}
+
+/**
+ * Whether the answer contains the partition. Partitions with records move to the end, so that others get their turn.
+ */
+function updateCached(session: FetchSession, cached: CachedPartition, outcome: FetchPartitionOutcome): boolean {
+  const hasError = outcome.errorCode !== ErrorCode.NONE;
+  const changed = cached.highWatermark !== outcome.highWatermark || cached.logStartOffset !== outcome.logStartOffset;
+  cached.highWatermark = knownHighWatermark(outcome);
+  cached.logStartOffset = outcome.logStartOffset;
+  if (outcome.recordsBytes > 0 && session.partitions.size > 1) {
+    const key = keyOf(cached.request);
+    if (session.partitions.delete(key)) session.partitions.set(key, cached);
+  }
+  return hasError || changed || outcome.recordsBytes > 0 || outcome.mustTell;
+}

@@ -1,0 +1,103 @@
+/**
+ * Makes every follower on this broker fetch from its leader. Each leader broker has `num.replica.fetchers` fetchers with
+ * a connection each, and as many for replicas that are behind. Corresponds to Kafka's `ReplicaFetcherManager`.
+ */
+import { partitionForKey } from '../../../common/collections/java-hash.ts';
+import { NO_LEADER } from '../../metadata/image/image.ts';
+import type { Follower } from '../follower.ts';
+import type { Partition } from '../partition.ts';
+import type { ReplicaManager } from '../replica-manager.ts';
+import { Fetcher, type FetcherPorts } from './fetcher.ts';
+
+type LeaderRequests = 'fetch' | 'leaderLog' | 'tieredLeader';
+
+export interface FetchersOptions extends Omit<FetcherPorts, LeaderRequests | 'throttle'> {
+  readonly replicas: Pick<ReplicaManager, 'all' | 'onAssignment' | 'throttles'>;
+  /** `num.replica.fetchers` */
+  readonly fetchersPerLeader: () => number;
+  /** The connection of one fetcher to its leader. */
+  readonly connect: (leaderId: number, fetcher: string) => Pick<FetcherPorts, LeaderRequests>;
+}
+
+interface Assignment {
+  readonly fetcher: Fetcher;
+  readonly follower: Follower;
+}
+
+export class Fetchers {
+  readonly #options: FetchersOptions;
+  /** By leader and name. */
+  readonly #fetchers = new Map<string, Fetcher>();
+  readonly #assigned = new Map<Partition, Assignment>();
+  #fetchersPerLeader: number;
+  #isLeaving = false;
+  #isClosed = false;
+
+  /** Begins to fetch. The broker must be registered, because leaders check its epoch. */
+  constructor(options: FetchersOptions) {
+    this.#options = options;
+    this.#fetchersPerLeader = options.fetchersPerLeader();
+    options.replicas.onAssignment((partition) => this.#assign(partition));
+    for (const partition of options.replicas.all()) this.#assign(partition);
+  }
+
+  /** Distributes the partitions anew if `num.replica.fetchers` has changed. */
+  resize(): void {
+    const fetchersPerLeader = this.#options.fetchersPerLeader();
+    if (fetchersPerLeader === this.#fetchersPerLeader || this.#isClosed) return;
+    this.#fetchersPerLeader = fetchersPerLeader;
+    const partitions = [...this.#assigned.keys()];
+    this.#assigned.clear();
+    for (const fetcher of this.#fetchers.values()) fetcher.close();
+    this.#fetchers.clear();
+    for (const partition of partitions) this.#assign(partition);
+  }
+
+  /**
+   * The broker will stop. A partition that leaves the ISR because of that is no longer fetched, so that it does not join
+   * again.
+   */
+  leave(): void {
+    this.#isLeaving = true;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const fetcher of this.#fetchers.values()) fetcher.close();
+    this.#assigned.clear();
+  }
+
+  /** Follows a change of the partition's leader, epoch or ISR. */
+  #assign(partition: Partition): void {
+    if (this.#isClosed) return;
+    const { follower } = partition;
+    const before = this.#assigned.get(partition);
+    const mayFetch = partition.leaderId !== NO_LEADER && !(this.#isLeaving && !partition.isInSync);
+    if (follower !== undefined && mayFetch) {
+      const fetcher = this.#fetcherOf(partition);
+      if (before?.follower === follower && before.fetcher === fetcher) return;
+      before?.fetcher.remove(partition);
+      this.#assigned.set(partition, { fetcher, follower });
+      void fetcher.add(partition, follower);
+    } else if (before !== undefined) {
+      before.fetcher.remove(partition);
+      this.#assigned.delete(partition);
+    }
+  }
+
+  /**
+   * Producers wait for the next fetch of in-sync replicas. It must not wait for the large answers to replicas that are
+   * behind, so those have connections of their own.
+   */
+  #fetcherOf({ name, leaderId, isInSync }: Partition): Fetcher {
+    const { connect } = this.#options;
+    const fetcherName = `${partitionForKey(name, this.#fetchersPerLeader)}${isInSync ? '' : ' (behind)'}`;
+    const key = `${leaderId}/${fetcherName}`;
+    const existing = this.#fetchers.get(key);
+    if (existing !== undefined) return existing;
+    const throttle = this.#options.replicas.throttles.follower;
+    const fetcher = new Fetcher({ ...this.#options, throttle, ...connect(leaderId, fetcherName) });
+    this.#fetchers.set(key, fetcher);
+    return fetcher;
+  }
+}

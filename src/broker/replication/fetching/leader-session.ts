@@ -1,0 +1,115 @@
+/**
+ * The follower's side of an incremental fetch session (KIP-227): decides which partitions a request has to name.
+ * Corresponds to Kafka's `FetchSessionHandler`; `fetch-session.ts` is the leader's side.
+ */
+import { ErrorCode, errorName, KafkaError } from '../../../../protocol/errors.ts';
+import type { fetchRequest, fetchResponse } from '../../../../protocol/schema/01-fetch.ts';
+import type { Decoded, Encodable } from '../../../../protocol/schema/table.ts';
+import type { FollowedPartition } from './followed-partition.ts';
+
+type Topic = NonNullable<Encodable<typeof fetchRequest>['topics']>[number];
+type WantedPartition = NonNullable<Topic['partitions']>[number];
+
+const NO_SESSION = 0;
+const FIRST_EPOCH = 0;
+const LAST_EPOCH = 0x7fffffff;
+/** The leader has lost or closed the session. The next request begins another one. */
+const SESSION_ERRORS: ReadonlySet<number> = new Set([
+  ErrorCode.FETCH_SESSION_ID_NOT_FOUND,
+  ErrorCode.INVALID_FETCH_SESSION_EPOCH,
+  ErrorCode.FETCH_SESSION_TOPIC_ID_ERROR,
+]);
+
+export class LeaderSession {
+  #id = NO_SESSION;
+  #epoch = FIRST_EPOCH;
+  #isRefused = false;
+  readonly #partitions = new Set<FollowedPartition>();
+  /** In an open session, the partitions whose parameters have changed. */
+  readonly #news = new Set<FollowedPartition>();
+  readonly #forgotten = new Map<string, FollowedPartition>();
+
+  get isEmpty(): boolean {
+    return this.#partitions.size === 0;
+  }
+
+  /** Whether the leader knows the partitions, so that a request names only changes. */
+  get isOpen(): boolean {
+    return this.#epoch !== FIRST_EPOCH;
+  }
+
+  /** Whether the next answer will open the session. */
+  get isNew(): boolean {
+    return !this.isOpen && !this.#isRefused;
+  }
+
+  get hasNews(): boolean {
+    return this.#news.size > 0;
+  }
+
+  add(followed: FollowedPartition): void {
+    this.#partitions.add(followed);
+    this.#forgotten.delete(followed.key);
+    this.#news.add(followed);
+  }
+
+  remove(followed: FollowedPartition): void {
+    this.#news.delete(followed);
+    if (!this.#partitions.delete(followed)) return;
+    followed.forget();
+    this.#forgotten.set(followed.key, followed);
+  }
+
+  /** The log of the partition may have changed. */
+  update(followed: FollowedPartition): void {
+    if (this.#partitions.has(followed) && followed.isNews) this.#news.add(followed);
+  }
+
+  /** The part of the next request that belongs to the session. */
+  next(request: number, partitionMaxBytes: number) {
+    const topics: { topicId: string; partitions: WantedPartition[] }[] = [];
+    for (const followed of this.isOpen ? this.#news : this.#partitions) {
+      const { topicId, topicPartition } = followed.partition;
+      const wanted = { partition: topicPartition.partition, partitionMaxBytes, ...followed.tell(request) };
+      const last = topics.at(-1);
+      if (last?.topicId === topicId) last.partitions.push(wanted);
+      else topics.push({ topicId, partitions: [wanted] });
+    }
+    const forgottenTopicsData: { topicId: string; partitions: number[] }[] = [];
+    for (const { partition } of this.isOpen ? this.#forgotten.values() : []) {
+      forgottenTopicsData.push({ topicId: partition.topicId, partitions: [partition.topicPartition.partition] });
+    }
+    this.#news.clear();
+    this.#forgotten.clear();
+    const session = { sessionId: this.#id, sessionEpoch: this.#epoch, topics, forgottenTopicsData };
+    if (this.isOpen) this.#epoch = this.#epoch === LAST_EPOCH ? 1 : this.#epoch + 1;
+    return session;
+  }
+
+  /**
+   * Returns false if the leader has lost the session. Then the answer is empty.
+   * @throws the leader's error if it is about something else
+   */
+  answered({ errorCode, sessionId }: Pick<Decoded<typeof fetchResponse>, 'errorCode' | 'sessionId'>): boolean {
+    if (errorCode !== ErrorCode.NONE) {
+      this.close();
+      if (SESSION_ERRORS.has(errorCode)) return false;
+      throw new KafkaError(errorName(errorCode), `the leader refused a fetch: ${errorName(errorCode)}`);
+    }
+    if (sessionId === NO_SESSION) {
+      // The leader has no free slot. Then every request names all partitions.
+      this.#isRefused = !this.isOpen;
+      this.close();
+    } else if (!this.isOpen) {
+      this.#id = sessionId;
+      this.#epoch = 1;
+      this.#isRefused = false;
+    }
+    return true;
+  }
+
+  /** The next request begins a new session. */
+  close(): void {
+    this.#epoch = FIRST_EPOCH;
+  }
+}

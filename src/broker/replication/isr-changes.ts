@@ -1,0 +1,159 @@
+/**
+ * Sends ISR changes to the controller. One request at a time contains all waiting changes, and is repeated until the
+ * controller has decided. Corresponds to Kafka's `AlterPartitionManager`.
+ */
+import { type ErrorName, KafkaError } from '../../../protocol/errors.ts';
+import type { Clock, Timer } from '../../common/platform/clock.ts';
+import type { Logger } from '../../common/platform/logging/logger.ts';
+import type {
+  AlteredPartition,
+  AlteredTopic,
+  PartitionAlteration,
+  PartitionAlterations,
+} from '../metadata/control/alter-partition.ts';
+import type { AlteredIsr, IsrChange } from './leader.ts';
+import { logPartitions } from './log-partitions.ts';
+
+export interface IsrChangesOptions {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly brokerId: number;
+  readonly brokerEpoch: () => number;
+  /** Sends AlterPartition to the active controller. */
+  readonly alterPartitions: (request: PartitionAlterations) => Promise<readonly AlteredTopic[]>;
+}
+
+interface Waiting {
+  readonly change: IsrChange;
+  readonly resolve: (altered: AlteredIsr) => void;
+  readonly reject: (error: KafkaError) => void;
+}
+
+const FIRST_RETRY_MS = 50;
+/** A refusal, such as a missing CLUSTER_ACTION, can last until an administrator changes the configuration. */
+const SLOWEST_RETRY_MS = 10_000;
+const RECOVERED = 0;
+/** Errors with which the controller has decided. All others are temporary. */
+const FINAL: ReadonlySet<ErrorName> = new Set<ErrorName>([
+  'FENCED_LEADER_EPOCH',
+  'INELIGIBLE_REPLICA',
+  'INVALID_REQUEST',
+  'INVALID_UPDATE_VERSION',
+  'NEW_LEADER_ELECTED',
+  'OPERATION_NOT_ATTEMPTED',
+  'UNKNOWN_TOPIC_ID',
+  'UNKNOWN_TOPIC_OR_PARTITION',
+]);
+
+export class IsrChanges {
+  readonly #options: IsrChangesOptions;
+  #waiting: Waiting[] = [];
+  #isSending = false;
+  #retry: Timer | undefined;
+  /** Doubles with each request that fails. */
+  #retryMs = FIRST_RETRY_MS;
+  #isStopped = false;
+
+  constructor(options: IsrChangesOptions) {
+    this.#options = options;
+  }
+
+  /** Rejects with a `KafkaError` if the controller refuses the change. */
+  alter(change: IsrChange): Promise<AlteredIsr> {
+    return new Promise((resolve, reject) => {
+      this.#waiting.push({ change, resolve, reject });
+      this.#send();
+    });
+  }
+
+  /** Waiting changes are never answered. */
+  stop(): void {
+    this.#isStopped = true;
+    this.#retry?.cancel();
+  }
+
+  #send(): void {
+    if (this.#isSending || this.#isStopped || this.#waiting.length === 0) return;
+    this.#isSending = true;
+    const sent = this.#waiting;
+    this.#waiting = [];
+    void this.#request(sent).then((undecided) => {
+      this.#waiting.unshift(...undecided);
+      if (undecided.length === 0) {
+        this.#retryMs = FIRST_RETRY_MS;
+        this.#goOn();
+      } else if (!this.#isStopped) {
+        this.#retry = this.#options.clock.after(this.#retryMs, () => this.#goOn());
+        this.#retryMs = Math.min(2 * this.#retryMs, SLOWEST_RETRY_MS);
+      }
+    });
+  }
+
+  #goOn(): void {
+    this.#isSending = false;
+    this.#send();
+  }
+
+  /** Resolves with the changes that the controller has not decided yet. */
+  async #request(sent: readonly Waiting[]): Promise<readonly Waiting[]> {
+    const { brokerId, brokerEpoch, alterPartitions, logger } = this.#options;
+    const topics = new Map<string, PartitionAlteration[]>();
+    for (const { change: given } of sent) {
+      const { name: _, before: __, ...change } = given;
+      const partitions = topics.get(change.topicId) ?? [];
+      topics.set(change.topicId, partitions);
+      partitions.push({ ...change, leaderRecoveryState: RECOVERED });
+    }
+    try {
+      const answer = await alterPartitions({
+        brokerId,
+        brokerEpoch: brokerEpoch(),
+        topics: [...topics].map(([topicId, partitions]) => ({ topicId, partitions })),
+      });
+      const altered = new Map<string, AlteredPartition>();
+      for (const { topicId, partitions } of answer) {
+        for (const each of partitions) altered.set(`${topicId}/${each.partitionIndex}`, each);
+      }
+      const answerTo = ({ change }: Waiting) => altered.get(`${change.topicId}/${change.partitionIndex}`);
+      this.#log(sent.flatMap((each) => (answerTo(each)?.partition == null ? [] : [each.change])));
+      return sent.filter((each) => !settle(each, answerTo(each)));
+    } catch (err) {
+      logger.warn({ err }, 'AlterPartition failed; retrying');
+      return sent;
+    }
+  }
+
+  #log(changes: readonly IsrChange[]): void {
+    const partitions = new Map<string, string[]>();
+    for (const change of changes) {
+      const what = describeChange(change);
+      const names = partitions.get(what) ?? [];
+      partitions.set(what, names);
+      names.push(change.name);
+    }
+    for (const [what, names] of partitions) {
+      logPartitions(this.#options.logger, names, (where) => `${what} of ${where}`);
+    }
+  }
+}
+
+/** For example "broker 3 joined the in-sync replicas". */
+function describeChange({ before, newIsr }: IsrChange): string {
+  const isr = newIsr.map(({ brokerId }) => brokerId);
+  const joined = isr.filter((id) => !before.includes(id));
+  const changed = joined.length > 0 ? joined : before.filter((id) => !isr.includes(id));
+  const brokers = `${changed.length > 1 ? 'brokers' : 'broker'} ${changed.join(', ')}`;
+  return `${brokers} ${joined.length > 0 ? 'joined' : 'left'} the in-sync replicas`;
+}
+
+/** Returns false if the answer does not decide the change. */
+function settle({ change, resolve, reject }: Waiting, altered: AlteredPartition | undefined): boolean {
+  if (altered === undefined) return false;
+  const { error, partition } = altered;
+  if (partition !== null) resolve(partition);
+  else if (FINAL.has(error)) {
+    const name = `partition ${change.partitionIndex} of topic ${change.topicId}`;
+    reject(new KafkaError(error, `the controller refused to change the in-sync replicas of ${name}: ${error}`));
+  } else return false;
+  return true;
+}

@@ -1,0 +1,357 @@
+/**
+ * The leader's role in a partition. Tracks the progress of each follower, the in-sync replicas, and from these the
+ * committed records. Corresponds to Kafka's `Partition` on a leader.
+ */
+import { type ErrorName, KafkaError } from '../../../protocol/errors.ts';
+import type { Clock } from '../../common/platform/clock.ts';
+import type { Logger } from '../../common/platform/logging/logger.ts';
+import type { Log } from '../log/log.ts';
+import type { BrokerRegistration, PartitionRegistration } from '../metadata/image/image.ts';
+import { type FollowerFetch, FollowerProgress } from './follower-progress.ts';
+import type { TotalTraffic } from './traffic.ts';
+
+/** The leader's own replica. */
+export interface LeadingReplica {
+  readonly name: string;
+  readonly topicId: string;
+  readonly log: Log;
+}
+
+/** A requested change of the ISR, as in AlterPartition. */
+export interface IsrChange {
+  readonly topicId: string;
+  readonly partitionIndex: number;
+  readonly leaderEpoch: number;
+  readonly partitionEpoch: number;
+  /** A broker epoch of −1 is not checked. */
+  readonly newIsr: readonly { readonly brokerId: number; readonly brokerEpoch: number }[];
+  /** The partition's name, and the ISR so far. For the log. */
+  readonly name: string;
+  readonly before: readonly number[];
+}
+
+/** The controller's answer to an `IsrChange`. */
+export type AlteredIsr = Pick<PartitionRegistration, 'leaderEpoch' | 'partitionEpoch' | 'isr'>;
+
+export interface LeaderPorts {
+  readonly localBrokerId: number;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** The brokers in the latest metadata. */
+  readonly brokers: () => ReadonlyMap<number, BrokerRegistration>;
+  /** `replica.lag.time.max.ms` */
+  readonly maxLagMs: number;
+  /** Rejects with a `KafkaError` if the controller finally refuses. */
+  readonly alterIsr: (change: IsrChange) => Promise<AlteredIsr>;
+  readonly isrCounts: IsrCounts;
+  readonly totalTraffic: TotalTraffic;
+}
+
+/** Changes of the ISR that leaders on this broker proposed. */
+export interface IsrCounts {
+  shrinks: number;
+  expands: number;
+  refused: number;
+}
+
+/** An append that waits until all in-sync replicas have it. */
+export interface UncommittedAppend {
+  /** The offset after its last record. */
+  readonly endOffset: number;
+  committed(): void;
+  /** Called with NOT_ENOUGH_REPLICAS_AFTER_APPEND, or with the reason why the leadership ended. */
+  refused(error: KafkaError): void;
+}
+
+/** With these errors the controller did not make the change, and this leader's state is up to date. */
+const NOT_MADE: ReadonlySet<ErrorName> = new Set<ErrorName>(['INELIGIBLE_REPLICA', 'OPERATION_NOT_ATTEMPTED']);
+
+export class Leader {
+  readonly #replica: LeadingReplica;
+  readonly #ports: LeaderPorts;
+  readonly #onIsr: (altered: AlteredIsr) => void;
+  #registration: PartitionRegistration;
+  #followers: readonly FollowerProgress[] = [];
+  /** The leader epoch that has begun in the log, and its start offset. */
+  #begun: { readonly epoch: number; readonly startOffset: number } | undefined;
+  /** The ISR that was proposed to the controller, until its result is known. */
+  #proposed: readonly number[] | undefined;
+  /** Ordered by offset. */
+  readonly #uncommitted = new Set<UncommittedAppend>();
+  /** The reason why the leadership ended. */
+  #ended: KafkaError | undefined;
+
+  /** @param onIsr receives the controller's answer, which may arrive before the metadata */
+  constructor(
+    replica: LeadingReplica,
+    registration: PartitionRegistration,
+    ports: LeaderPorts,
+    onIsr: (altered: AlteredIsr) => void,
+  ) {
+    this.#replica = replica;
+    this.#ports = ports;
+    this.#onIsr = onIsr;
+    this.#registration = registration;
+    this.update(registration);
+  }
+
+  /**
+   * Takes over the assignment and the ISR of a newer registration. The metadata may also repeat what the controller has
+   * answered; a proposal made since then goes on.
+   *
+   * In a new leader epoch, followers have what they fetch in it. Others may have led since the last one, unnoticed here
+   * because images are combined, and followers have truncated their logs for them.
+   */
+  update(registration: PartitionRegistration): void {
+    const { leaderEpoch, partitionEpoch } = this.#registration;
+    if (registration.partitionEpoch !== partitionEpoch) this.#proposed = undefined;
+    if (registration.leaderEpoch !== leaderEpoch) this.#followers = [];
+    this.#registration = registration;
+    const others = registration.replicas.filter((id) => id !== this.#ports.localBrokerId);
+    this.#followers = others.map((id) => this.#find(id) ?? new FollowerProgress(id));
+  }
+
+  /** Called when a leader epoch has begun in the log. */
+  begin(epoch: number, startOffset: number): void {
+    // The log was replaced by another one.
+    if (this.#begun?.epoch === epoch) return;
+    const { isr } = this.#registration;
+    const nowMs = this.#ports.clock.now();
+    for (const follower of this.#followers) follower.beginEpoch(isr.includes(follower.brokerId), nowMs, startOffset);
+    this.#begun = { epoch, startOffset };
+  }
+
+  /** Before that, a follower with later epochs in its log would find no end for them. */
+  get hasBegun(): boolean {
+    return this.#begun?.epoch === this.#registration.leaderEpoch;
+  }
+
+  // Followers
+
+  /**
+   * @param hasEpoch whether the follower sent the current leader epoch
+   * @throws UNKNOWN_LEADER_EPOCH, NOT_LEADER_OR_FOLLOWER if this broker knows no replica on the follower's broker
+   */
+  checkFollower(brokerId: number, hasEpoch: boolean): void {
+    if (this.#find(brokerId) !== undefined) return;
+    // The follower may have newer metadata.
+    const error = hasEpoch ? 'UNKNOWN_LEADER_EPOCH' : 'NOT_LEADER_OR_FOLLOWER';
+    throw new KafkaError(
+      error,
+      `broker ${brokerId} is not a replica of ${this.#replica.name} in the metadata of its leader`,
+    );
+  }
+
+  #find(brokerId: number): FollowerProgress | undefined {
+    return this.#followers.find((follower) => follower.brokerId === brokerId);
+  }
+
+  /**
+   * Records a follower's progress, and proposes it for the ISR if it has caught up. Returns whether its log start has moved.
+   * @throws NOT_LEADER_OR_FOLLOWER for a fetch that was sent before the follower's broker registered again
+   */
+  fetched(brokerId: number, fetch: FollowerFetch): boolean {
+    const { clock, brokers } = this.#ports;
+    const broker = brokers().get(brokerId);
+    if (fetch.brokerEpoch !== -1 && broker !== undefined && !broker.fenced && broker.epoch > fetch.brokerEpoch) {
+      throw new KafkaError(
+        'NOT_LEADER_OR_FOLLOWER',
+        `broker ${brokerId} fetched ${this.#replica.name} with broker epoch ${fetch.brokerEpoch}; its current one is ${broker.epoch}`,
+      );
+    }
+    const follower = this.#find(brokerId);
+    if (follower === undefined) return false;
+    const hasNewStart = follower.logStartOffset !== fetch.logStartOffset;
+    follower.fetched(fetch, clock.now());
+    this.#expandIsr(follower);
+    return hasNewStart;
+  }
+
+  /** The follower has fetched again from the end of the log, and nothing has changed since the last time. */
+  stillCaughtUp(brokerId: number): void {
+    const follower = this.#find(brokerId);
+    if (follower === undefined) return;
+    follower.stillCaughtUp(this.#ports.clock.now());
+    this.#expandIsr(follower);
+  }
+
+  isInSync(brokerId: number): boolean {
+    return this.#registration.isr.includes(brokerId);
+  }
+
+  *inSyncFollowers(): Generator<FollowerProgress> {
+    for (const follower of this.#followers) if (this.isInSync(follower.brokerId)) yield follower;
+  }
+
+  // In-sync replicas
+
+  /** The ISR and the replicas that are proposed for it. All of them hold the high watermark back. */
+  get #maximalIsr(): readonly number[] {
+    const { isr } = this.#registration;
+    return this.#proposed !== undefined && this.#proposed.length > isr.length ? this.#proposed : isr;
+  }
+
+  /** `min.insync.replicas`, but at most the number of replicas. */
+  get #minIsr(): number {
+    return Math.min(this.#replica.log.config.minInsyncReplicas, this.#followers.length + 1);
+  }
+
+  /** @throws NOT_ENOUGH_REPLICAS if fewer replicas are in sync than the topic requires for an acknowledgement */
+  checkEnoughInSync(): void {
+    const { isr } = this.#registration;
+    if (isr.length >= this.#minIsr) return;
+    throw new KafkaError(
+      'NOT_ENOUGH_REPLICAS',
+      `${this.#replica.name} has ${isr.length} in-sync replicas (${isr.join(', ')}), but min.insync.replicas is ${this.#minIsr}`,
+    );
+  }
+
+  /** The broker must not be fenced or shutting down, and must have the epoch that fetched (KIP-841, KIP-903). */
+  #mayJoin({ brokerId, brokerEpoch }: FollowerProgress): boolean {
+    const broker = this.#ports.brokers().get(brokerId);
+    if (broker === undefined || broker.fenced || broker.inControlledShutdown) return false;
+    return brokerEpoch === -1 || brokerEpoch === broker.epoch;
+  }
+
+  /**
+   * A follower can join when it has everything that is committed and everything from before this leader's epoch.
+   * Otherwise it could be elected without records that this leader commits later.
+   */
+  #expandIsr(follower: FollowerProgress): void {
+    const { isr } = this.#registration;
+    if (this.#proposed !== undefined || isr.includes(follower.brokerId) || !this.#mayJoin(follower)) return;
+    const { logEndOffset } = follower;
+    if (!this.hasBegun || logEndOffset < this.#begun!.startOffset) return;
+    if (logEndOffset >= this.#replica.log.highWatermark) this.#propose([...isr, follower.brokerId]);
+  }
+
+  /** Proposes an ISR without followers that have been behind for too long, counted from the start of the leader epoch. */
+  shrinkIsr(): void {
+    if (this.#proposed !== undefined || this.#followers.length === 0 || !this.hasBegun) return;
+    const { isr } = this.#registration;
+    const nowMs = this.#ports.clock.now();
+    const { logEndOffset } = this.#replica.log;
+    const lagging = this.#followers.filter((each) => !each.isCaughtUp(logEndOffset, nowMs, this.#ports.maxLagMs));
+    const left = isr.filter((id) => !lagging.some(({ brokerId }) => brokerId === id));
+    if (left.length < isr.length) this.#propose(left);
+  }
+
+  #propose(isr: readonly number[]): void {
+    const { partition, leaderEpoch, partitionEpoch, isr: before } = this.#registration;
+    const { name, topicId } = this.#replica;
+    const { alterIsr, logger, localBrokerId, brokers, isrCounts } = this.#ports;
+    this.#proposed = isr;
+    const epochOf = (id: number): number | undefined =>
+      id === localBrokerId ? brokers().get(id)?.epoch : this.#find(id)?.brokerEpoch;
+    const newIsr = isr.map((brokerId) => ({ brokerId, brokerEpoch: epochOf(brokerId) ?? -1 }));
+    alterIsr({ topicId, partitionIndex: partition, leaderEpoch, partitionEpoch, newIsr, name, before }).then(
+      (altered) => {
+        if (isr.length < before.length) isrCounts.shrinks++;
+        else isrCounts.expands++;
+        logger.debug({ partition: name, before, isr: altered.isr }, 'the in-sync replicas changed');
+        this.#onIsr(altered);
+      },
+      (err: unknown) => {
+        isrCounts.refused++;
+        // Newer metadata arrived in the meantime.
+        if (this.#proposed !== isr) return;
+        logger.info({ err, partition: name, isr }, 'the controller refused to change the in-sync replicas');
+        // With other errors it is unknown whether the change was made. The metadata will show it.
+        if (err instanceof KafkaError && NOT_MADE.has(err.error)) this.#proposed = undefined;
+      },
+    );
+  }
+
+  // Committed records
+
+  /**
+   * Moves the high watermark to the lowest end offset of the in-sync replicas and those that are about to join;
+   * otherwise a follower could never catch up. It does not move while there are fewer in-sync replicas than the topic
+   * requires. Returns whether it moved.
+   */
+  advanceHighWatermark(): boolean {
+    const { log } = this.#replica;
+    if (this.#begun === undefined) return false;
+    const { logEndOffset, highWatermark } = log;
+    let committed = logEndOffset;
+    if (this.#followers.length > 0) {
+      if (this.#registration.isr.length < this.#minIsr) return false;
+      const isr = this.#maximalIsr;
+      const nowMs = this.#ports.clock.now();
+      for (const follower of this.#followers) {
+        if (follower.logEndOffset >= committed) continue;
+        const isAwaited =
+          isr.includes(follower.brokerId) ||
+          (follower.isCaughtUp(logEndOffset, nowMs, this.#ports.maxLagMs) && this.#mayJoin(follower));
+        if (isAwaited) committed = follower.logEndOffset;
+      }
+    }
+    if (committed <= highWatermark) return false;
+    log.updateHighWatermark(committed);
+    return true;
+  }
+
+  /**
+   * A new leader may not know yet how much was committed. Clients must not see the end of the log move back (KIP-207).
+   * @throws OFFSET_NOT_AVAILABLE until everything from before its epoch is committed
+   */
+  checkEpochCommitted(): void {
+    const { name, log } = this.#replica;
+    if (this.#begun !== undefined && log.highWatermark >= this.#begun.startOffset) return;
+    throw new KafkaError(
+      'OFFSET_NOT_AVAILABLE',
+      `the new leader of ${name} does not know its last committed offset yet`,
+    );
+  }
+
+  /** Informs the append when it is committed, immediately if it already is. */
+  whenCommitted(append: UncommittedAppend): void {
+    if (this.#ended !== undefined) append.refused(this.#ended);
+    else if (append.endOffset > this.#replica.log.highWatermark) this.#uncommitted.add(append);
+    else this.#acknowledge(append);
+  }
+
+  /** The append is no longer informed. */
+  forget(append: UncommittedAppend): void {
+    this.#uncommitted.delete(append);
+  }
+
+  /** Informs the appends below the high watermark. */
+  acknowledgeCommitted(): void {
+    for (const append of this.#uncommitted) {
+      if (append.endOffset > this.#replica.log.highWatermark) return;
+      this.#uncommitted.delete(append);
+      this.#acknowledge(append);
+    }
+  }
+
+  #acknowledge(append: UncommittedAppend): void {
+    if (this.#minIsr <= this.#maximalIsr.length) append.committed();
+    else {
+      append.refused(
+        new KafkaError(
+          'NOT_ENOUGH_REPLICAS_AFTER_APPEND',
+          `the records were written, but ${this.#replica.name} then had fewer in-sync replicas than min.insync.replicas`,
+        ),
+      );
+    }
+  }
+
+  /** The lowest log start of the replicas on live brokers. DeleteRecords waits for it. */
+  get lowWatermark(): number {
+    let lowest = this.#replica.log.logStartOffset;
+    for (const { brokerId, logStartOffset } of this.#followers) {
+      if (this.#ports.brokers().get(brokerId)?.fenced === false) lowest = Math.min(lowest, logStartOffset);
+    }
+    return lowest;
+  }
+
+  /** Ends the leadership. Refuses appends that are not committed yet, and ignores answers to pending ISR changes. */
+  resign(error: KafkaError): void {
+    this.#ended = error;
+    this.#proposed = undefined;
+    const refused = [...this.#uncommitted];
+    this.#uncommitted.clear();
+    for (const append of refused) append.refused(error);
+  }
+}

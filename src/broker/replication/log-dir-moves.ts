@@ -1,0 +1,131 @@
+/**
+ * Moves replicas between the log dirs of this broker (KIP-113): copies each log until the copy can replace it. Kafka's
+ * `ReplicaAlterLogDirsThread`.
+ */
+
+import { type Clock, sleep } from '../../common/platform/clock.ts';
+import type { Logger } from '../../common/platform/logging/logger.ts';
+import type { TopicPartition } from '../log/directories/file-names.ts';
+import { CopyOutdated, LogCopy } from '../log/directories/log-copy.ts';
+import type { LogManager } from '../log/directories/log-manager.ts';
+import { Throttle } from '../log/throttle.ts';
+import type { ReplicaManager } from './replica-manager.ts';
+
+export interface LogDirMovesOptions {
+  readonly logs: LogManager;
+  readonly replicas: ReplicaManager;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** `replica.alter.log.dirs.io.max.bytes.per.second`, for all moves together. It may change at any time. */
+  readonly maxBytesPerSecond: () => number;
+  /** Reports a replica's new dir to the controller. Resolves when that is committed. */
+  readonly assign: (replica: { topicId: string; partition: number; directoryId: string }) => Promise<void>;
+}
+
+export class LogDirMoves {
+  readonly #options: LogDirMovesOptions;
+  readonly #throttle: Throttle;
+  readonly #running = new Map<string, { readonly abort: AbortController; readonly done: Promise<void> }>();
+  /** The latest request to move a replica. The next one waits for it. */
+  #begun: Promise<void> = Promise.resolve();
+  #isStopped = false;
+
+  constructor(options: LogDirMovesOptions) {
+    this.#options = options;
+    this.#throttle = new Throttle(options.clock);
+  }
+
+  /** Continues moves that a stop interrupted. */
+  resume(): void {
+    for (const { log } of this.#options.logs.futures.all()) this.#start(log.topicPartition);
+  }
+
+  /**
+   * Begins to move a replica, or changes its destination. Resolves when the move has begun.
+   * @returns rejects with INVALID_TOPIC_EXCEPTION, LOG_DIR_NOT_FOUND, KAFKA_STORAGE_ERROR,
+   *   INVALID_REPLICA_ASSIGNMENT, UNKNOWN_TOPIC_OR_PARTITION
+   */
+  begin(tp: TopicPartition, path: string): Promise<void> {
+    const begun = this.#begun.then(() => this.#begin(tp, path));
+    this.#begun = begun.catch(() => {});
+    return begun;
+  }
+
+  async #begin(tp: TopicPartition, path: string): Promise<void> {
+    const { replicas, logs } = this.#options;
+    logs.futures.check(tp, path);
+    replicas.get(tp).checkOnline();
+    if (logs.futures.get(tp)?.home.path === path && this.#running.has(nameOf(tp))) return;
+    await this.#cancel(tp);
+    if ((await logs.futures.begin(tp, path)) !== undefined) this.#start(tp);
+  }
+
+  /** Stops all moves. They continue after the next start. */
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    for (const { abort } of this.#running.values()) abort.abort(new MoveAborted());
+    await Promise.all([...this.#running.values()].map(({ done }) => done));
+  }
+
+  async #cancel(tp: TopicPartition): Promise<void> {
+    const running = this.#running.get(nameOf(tp));
+    running?.abort.abort(new MoveAborted());
+    await running?.done;
+  }
+
+  #start(tp: TopicPartition): void {
+    if (this.#isStopped) return;
+    const abort = new AbortController();
+    const done = this.#move(tp, abort.signal).finally(() => void this.#running.delete(nameOf(tp)));
+    this.#running.set(nameOf(tp), { abort, done });
+  }
+
+  async #move(tp: TopicPartition, signal: AbortSignal): Promise<void> {
+    const { logs, replicas, logger, assign } = this.#options;
+    try {
+      const from = logs.get(tp);
+      const to = logs.futures.get(tp)?.log;
+      if (from === undefined || to === undefined) return;
+      const copy = new LogCopy({ from, to, signal, throttle: (bytes) => this.#spend(bytes, signal) });
+      await copy.approach();
+      // Copy most records now, so that appends wait only for the rest.
+      await to.flush();
+      await copy.approach();
+      await logs.futures.swap(tp, {
+        catchUp: () => copy.finish(),
+        assign: (directoryId) => assign({ topicId: from.topicId, partition: tp.partition, directoryId }),
+        onSwapped: (log) => {
+          const replica = replicas.find(tp.topic, tp.partition);
+          if (replica?.topicId === log.topicId) replica.replaceLog(log);
+        },
+      });
+    } catch (err) {
+      if (err instanceof CopyOutdated) return this.#move(tp, signal);
+      if (err instanceof MoveAborted || logs.get(tp) === undefined) return;
+      logger.error(
+        { err, log: nameOf(tp) },
+        'moving a replica to another log dir failed; repeat the request, or restart the broker, to continue it',
+      );
+    }
+  }
+
+  /** Moves take turns with the common rate, one second's worth at a time, because the rate may change. */
+  async #spend(bytes: number, signal: AbortSignal): Promise<void> {
+    let left = bytes;
+    while (left > 0) {
+      const bytesPerSecond = Math.max(this.#options.maxBytesPerSecond(), 1);
+      const some = Math.min(left, bytesPerSecond);
+      left -= some;
+      const waitMs = this.#throttle.spend(some, bytesPerSecond);
+      if (waitMs > 0) await sleep(this.#options.clock, waitMs, signal);
+    }
+  }
+}
+
+class MoveAborted extends Error {
+  override readonly name = 'MoveAborted';
+}
+
+function nameOf({ topic, partition }: TopicPartition): string {
+  return `${topic}-${partition}`;
+}

@@ -1,0 +1,97 @@
+/** What a fetch asks of a partition, and what it finds there. */
+import { ErrorCode, type KafkaError, toKafkaError } from '../../../protocol/errors.ts';
+import type { FetchData } from '../log/log.ts';
+import type { Found, Standing } from './fetch-wait.ts';
+import type { Partition } from './partition.ts';
+
+/** A partition in a fetch request. `topic` is undefined if the topic id is unknown. */
+export interface FetchPartition {
+  topic: string | undefined;
+  readonly topicId: string;
+  readonly partition: number;
+  readonly fetchOffset: number;
+  readonly maxBytes: number;
+  readonly currentLeaderEpoch: number;
+  readonly lastFetchedEpoch: number;
+  readonly logStartOffset: number;
+  /** The last result, if the reader was at the end. It is valid until the partition changes. */
+  quiet?: PartitionRead | undefined;
+}
+
+/** The part of a partition's result that a session needs. */
+export interface FetchPartitionOutcome {
+  readonly errorCode: number;
+  readonly highWatermark: number;
+  readonly logStartOffset: number;
+  readonly recordsBytes: number;
+  /** Whether the answer must contain the partition, because of a diverging epoch or a preferred read replica. */
+  readonly mustTell: boolean;
+}
+
+/** The records of a partition. */
+export interface PartitionRead extends FetchPartitionOutcome, Found {
+  /** Undefined if the partition is not here or the reader may not read it. */
+  readonly partition: Partition | undefined;
+  readonly error: KafkaError | undefined;
+  readonly lastStableOffset: number;
+  /** The point where the reader's log differs from the leader's (KIP-595). The reader has to truncate there. */
+  readonly divergingEpoch: { readonly epoch: number; readonly endOffset: number } | undefined;
+  /** The reader should fetch from this broker. */
+  readonly preferredReadReplica: number | undefined;
+  /** Valid until the answer was sent. */
+  readonly data: ReadRecords;
+  /** The bytes that count towards `minBytes`: the bytes that were read, or more if a limit cut the read. */
+  readonly availableBytes: number;
+}
+
+export type ReadRecords = Pick<FetchData, 'records' | 'region' | 'abortedTransactions'>;
+
+export const NO_RECORDS: ReadRecords = { records: [], abortedTransactions: null };
+
+/** The result for a partition that was read. `availableBytes` is as in `PartitionRead`. */
+export function readOf(
+  standing: Standing,
+  data: ReadRecords,
+  recordsBytes: number,
+  availableBytes: number,
+  divergingEpoch?: PartitionRead['divergingEpoch'],
+  preferredReadReplica?: number,
+): PartitionRead {
+  const { highWatermark, lastStableOffset, logStartOffset } = standing.partition.log;
+  return {
+    partition: standing.partition,
+    standing,
+    error: undefined,
+    errorCode: ErrorCode.NONE,
+    highWatermark,
+    lastStableOffset,
+    logStartOffset,
+    data,
+    recordsBytes,
+    availableBytes,
+    divergingEpoch,
+    preferredReadReplica,
+    mustTell: divergingEpoch !== undefined || preferredReadReplica !== undefined,
+  };
+}
+
+/** The result for a partition that could not be read or that the reader may not read. */
+export function failedRead(thrown: unknown, partition: Partition | undefined): PartitionRead {
+  const error = toKafkaError(thrown);
+  if (partition !== undefined) partition.traffic.failedFetches++;
+  return {
+    partition,
+    standing: undefined,
+    error,
+    errorCode: error.errorCode,
+    highWatermark: -1,
+    lastStableOffset: -1,
+    logStartOffset: -1,
+    data: NO_RECORDS,
+    recordsBytes: 0,
+    availableBytes: 0,
+    divergingEpoch: undefined,
+    preferredReadReplica: undefined,
+    mustTell: true,
+  };
+}

@@ -1,0 +1,64 @@
+/**
+ * Limits how fast replicas outside the ISR are copied, so that a reassignment leaves room for clients. Leaders and
+ * followers have one each. Corresponds to Kafka's `ReplicationQuotaManager`.
+ */
+import type { Clock } from '../../common/platform/clock.ts';
+import type { Partition } from './partition.ts';
+
+export interface ReplicationThrottleOptions {
+  readonly clock: Clock;
+  readonly localBrokerId: number;
+  readonly role: 'leader' | 'follower';
+  /** `leader.replication.throttled.rate` or `follower.replication.throttled.rate`, which may change at any time. */
+  readonly bytesPerSecond: () => number;
+  /** `replication.quota.window.size.seconds` */
+  readonly windowMs: number;
+  /** `replication.quota.window.num` */
+  readonly windows: number;
+}
+
+interface Window {
+  readonly startMs: number;
+  bytes: number;
+}
+
+export class ReplicationThrottle {
+  readonly #options: ReplicationThrottleOptions;
+  #windows: Window[] = [];
+
+  constructor(options: ReplicationThrottleOptions) {
+    this.#options = options;
+  }
+
+  /** Whether `leader.replication.throttled.replicas` or its sibling names this broker's replica. */
+  concerns({ log, topicPartition }: Pick<Partition, 'log' | 'topicPartition'>): boolean {
+    const { role, localBrokerId } = this.#options;
+    const replicas = log.config.throttledReplicas[role];
+    if (replicas.length === 0) return false;
+    return replicas.includes('*') || replicas.includes(`${topicPartition.partition}:${localBrokerId}`);
+  }
+
+  /** Counts bytes of a throttled replica. */
+  record(bytes: number): void {
+    const { clock, windowMs } = this.#options;
+    const nowMs = clock.monotonic();
+    const last = this.#windows.at(-1);
+    if (last !== undefined && nowMs - last.startMs < windowMs) last.bytes += bytes;
+    else this.#windows.push({ startMs: nowMs, bytes });
+  }
+
+  get isExceeded(): boolean {
+    return this.bytesPerSecond > this.#options.bytesPerSecond();
+  }
+
+  /** The average rate of the last windows. */
+  get bytesPerSecond(): number {
+    const { clock, windowMs, windows } = this.#options;
+    const nowMs = clock.monotonic();
+    this.#windows = this.#windows.filter(({ startMs }) => nowMs - startMs < windows * windowMs);
+    const [first] = this.#windows;
+    if (first === undefined) return 0;
+    const bytes = this.#windows.reduce((sum, window) => sum + window.bytes, 0);
+    return (bytes * 1000) / Math.max(nowMs - first.startMs, windowMs);
+  }
+}

@@ -1,0 +1,165 @@
+/**
+ * Decides whether a principal may perform an operation on a resource, as Kafka's `StandardAuthorizer`:
+ * - super users may do everything;
+ * - a matching DENY wins over a matching ALLOW;
+ * - a resource without ACLs is open to everyone or to nobody (`allow.everyone.if.no.acl.found`).
+ */
+
+import { LRUCache } from 'lru-cache';
+import { KafkaError } from '../../../protocol/errors.ts';
+import { textKey } from '../../common/collections/safe-keys.ts';
+import { type Acl, AclOperation, AclPermission, PatternType, WILDCARD } from '../metadata/image/acls.ts';
+import { AclIndex } from './acl-index.ts';
+import { type Principal, principalName } from './principal.ts';
+
+export interface AuthorizerOptions {
+  /**
+   * The current ACLs. Returns another map after a change, and undefined until the node has loaded its metadata. Until
+   * then only super users are served, since others may be denied something.
+   */
+  readonly acls: () => ReadonlyMap<string, Acl> | undefined;
+  /** `super.users`, as in `User:admin`. */
+  readonly superUsers: ReadonlySet<string>;
+  /** `allow.everyone.if.no.acl.found` */
+  readonly allowIfNoAcl: boolean;
+}
+
+/** The client that sends a request. */
+export interface Requester {
+  readonly principal: Principal;
+  /** The client's address as Java prints it, without the leading slash. */
+  readonly host: string;
+}
+
+/** What the authorizer has decided about an operation on a resource, and why. */
+export interface AccessDecision {
+  readonly isAllowed: boolean;
+  readonly operation: number;
+  readonly resourceType: number;
+  readonly name: string;
+  readonly by: Acl | 'super.users' | 'no ACL';
+}
+
+/** Operations that are also allowed by an ALLOW of one of the listed operations. */
+const IMPLIED_BY: ReadonlyMap<number, readonly number[]> = new Map([
+  [AclOperation.DESCRIBE, [AclOperation.READ, AclOperation.WRITE, AclOperation.DELETE, AclOperation.ALTER]],
+  [AclOperation.DESCRIBE_CONFIGS, [AclOperation.ALTER_CONFIGS]],
+]);
+
+const MAX_DECISIONS_BYTES = 8 * 1024 * 1024;
+/** The estimated memory of a cached decision without its strings. */
+const DECISION_BYTES = 200;
+
+export class Authorizer {
+  readonly #options: AuthorizerOptions;
+  #acls: ReadonlyMap<string, Acl> | undefined;
+  #index = new AclIndex([]);
+  /** Cleared when the ACLs change. */
+  readonly #decisions = new LRUCache<string, AccessDecision>({
+    maxSize: MAX_DECISIONS_BYTES,
+    sizeCalculation: ({ name }, key) => DECISION_BYTES + 2 * (key.length + name.length),
+  });
+
+  constructor(options: AuthorizerOptions) {
+    this.#options = options;
+  }
+
+  isAllowed(requester: Requester, operation: number, resourceType: number, name: string): boolean {
+    return this.decide(requester, operation, resourceType, name).isAllowed;
+  }
+
+  decide(requester: Requester, operation: number, resourceType: number, name: string): AccessDecision {
+    const principal = principalName(requester.principal);
+    if (this.#options.superUsers.has(principal))
+      return { isAllowed: true, operation, resourceType, name, by: 'super.users' };
+    this.#follow();
+    const key = textKey(`${resourceType} ${operation} ${requester.host} ${principal.length} ${principal} ${name}`);
+    let decision = this.#decisions.get(key);
+    if (decision === undefined) {
+      decision = this.#decide(requester, principal, operation, resourceType, name);
+      this.#decisions.set(key, decision);
+    }
+    return decision;
+  }
+
+  /**
+   * Whether the requester may perform the operation on at least one resource of the type (`authorizeByResourceType`).
+   */
+  isAllowedSomewhere(requester: Requester, operation: number, resourceType: number): boolean {
+    const principal = principalName(requester.principal);
+    // No ACL names this resource, so the answer is the one for resources without ACLs.
+    if (this.isAllowed(requester, operation, resourceType, 'hardcode')) return true;
+    const relevant = [...this.#index.ofType(resourceType)].filter((acl) => this.#isAbout(acl, requester, principal));
+    const denies = relevant.filter((acl) => acl.permissionType === AclPermission.DENY && coversDeny(acl, operation));
+    if (
+      denies.some(({ patternType, resourceName }) => patternType === PatternType.LITERAL && resourceName === WILDCARD)
+    ) {
+      return false;
+    }
+    return relevant.some(
+      (acl) =>
+        acl.permissionType === AclPermission.ALLOW &&
+        coversAllow(acl, operation) &&
+        !denies.some((deny) => covers(deny, acl)),
+    );
+  }
+
+  #follow(): void {
+    const acls = this.#options.acls();
+    // As in Kafka, where this is no error that clients know. A node would stop if it were CLUSTER_AUTHORIZATION_FAILED.
+    if (acls === undefined) throw new KafkaError('UNKNOWN_SERVER_ERROR', 'this node has not loaded the ACLs yet');
+    if (acls === this.#acls) return;
+    this.#acls = acls;
+    this.#index = new AclIndex(acls.values());
+    this.#decisions.clear();
+  }
+
+  #decide(
+    requester: Requester,
+    principal: string,
+    operation: number,
+    resourceType: number,
+    name: string,
+  ): AccessDecision {
+    const decision = (isAllowed: boolean, by: AccessDecision['by']) => ({
+      isAllowed,
+      operation,
+      resourceType,
+      name,
+      by,
+    });
+    let hasEntries = false;
+    let allowing: Acl | undefined;
+    for (const acls of this.#index.forResource(resourceType, name)) {
+      hasEntries = true;
+      for (const acl of acls) {
+        if (!this.#isAbout(acl, requester, principal)) continue;
+        if (acl.permissionType === AclPermission.DENY) {
+          if (coversDeny(acl, operation)) return decision(false, acl);
+        } else if (coversAllow(acl, operation)) allowing ??= acl;
+      }
+    }
+    return allowing === undefined
+      ? decision(!hasEntries && this.#options.allowIfNoAcl, 'no ACL')
+      : decision(true, allowing);
+  }
+
+  #isAbout(acl: Acl, { host }: Requester, principal: string): boolean {
+    const isUser = acl.principal === principal || acl.principal === `User:${WILDCARD}`;
+    return isUser && this.#index.isForHost(acl, host);
+  }
+}
+
+function coversDeny(acl: Acl, operation: number): boolean {
+  return acl.operation === AclOperation.ALL || acl.operation === operation;
+}
+
+function coversAllow(acl: Acl, operation: number): boolean {
+  return coversDeny(acl, operation) || (IMPLIED_BY.get(operation)?.includes(acl.operation) ?? false);
+}
+
+/** Whether `deny` applies to every resource that `allow` applies to. */
+function covers(deny: Acl, allow: Acl): boolean {
+  if (deny.patternType === PatternType.PREFIXED) return allow.resourceName.startsWith(deny.resourceName);
+  return allow.patternType === PatternType.LITERAL && allow.resourceName === deny.resourceName;
+}

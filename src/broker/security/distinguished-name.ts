@@ -1,0 +1,73 @@
+/**
+ * Writes the subject of a certificate as Java's `X500Principal.getName()` does (RFC 2253). Kafka uses this text as
+ * principal.
+ */
+import { type Element, elements, objectIdentifier } from '../../common/platform/der.ts';
+
+/** Java's keywords for RFC 2253. Other attributes are written with their object identifier and a value in hex. */
+const KEYWORDS: Readonly<Record<string, string>> = {
+  '2.5.4.3': 'CN',
+  '2.5.4.6': 'C',
+  '2.5.4.7': 'L',
+  '2.5.4.8': 'ST',
+  '2.5.4.9': 'STREET',
+  '2.5.4.10': 'O',
+  '2.5.4.11': 'OU',
+  '0.9.2342.19200300.100.1.1': 'UID',
+  '0.9.2342.19200300.100.1.25': 'DC',
+};
+const CONTEXT_0 = 0xa0;
+const BMP_STRING = 0x1e;
+const UNIVERSAL_STRING = 0x1c;
+/** Types that Java reads as Latin-1: T61String, GeneralString, and the ASCII types PrintableString and IA5String. */
+const LATIN_STRINGS: ReadonlySet<number> = new Set([0x13, 0x14, 0x16, 0x1b]);
+const UTF8_STRING = 0x0c;
+
+/** @param certificate in DER, already accepted by OpenSSL. Throws `RangeError` when it is no certificate. */
+export function subjectName(certificate: Buffer): string {
+  const [body] = elements(elements(certificate)[0]!.value);
+  const fields = elements(body!.value);
+  // Fields: version (optional), serial number, algorithm, issuer, validity, subject.
+  const subject = fields[fields[0]!.tag === CONTEXT_0 ? 5 : 4]!;
+  return distinguishedName(subject.whole);
+}
+
+/** @param name in DER */
+export function distinguishedName(name: Buffer): string {
+  return elements(elements(name)[0]!.value)
+    .reverse()
+    .map((rdn) =>
+      elements(rdn.value)
+        .map((pair) => attribute(elements(pair.value)))
+        .join('+'),
+    )
+    .join(',');
+}
+
+function attribute([type, value]: readonly Element[]): string {
+  const oid = objectIdentifier(type!.value);
+  const keyword = KEYWORDS[oid];
+  const text = keyword === undefined ? undefined : textOf(value!);
+  if (text === undefined) return `${keyword ?? oid}=#${value!.whole.toString('hex')}`;
+  return `${keyword}=${escaped(text)}`;
+}
+
+function textOf({ tag, value }: Element): string | undefined {
+  if (tag === UTF8_STRING) return value.toString('utf8');
+  if (LATIN_STRINGS.has(tag)) return value.toString('latin1');
+  if (tag === BMP_STRING) return Buffer.from(value).swap16().toString('utf16le');
+  if (tag !== UNIVERSAL_STRING) return undefined;
+  const points = Array.from({ length: value.length >> 2 }, (_, index) => value.readUInt32BE(index * 4));
+  return String.fromCodePoint(...points);
+}
+
+/** Escapes special characters, and spaces at both ends, as Java does. */
+function escaped(text: string): string {
+  const lead = text.length - text.trimStart().length;
+  const isSpace = (index: number): boolean => index < lead || index >= text.trimEnd().length;
+  return Array.from({ length: text.length }, (_, index) => {
+    const char = text.charAt(index);
+    if (char === '\0') return '\\00';
+    return ',=+<>#;"\\'.includes(char) || (char === ' ' && isSpace(index)) ? `\\${char}` : char;
+  }).join('');
+}

@@ -1,0 +1,84 @@
+import { SampledRate, type Windows } from '../../../common/collections/sampled-rate.ts';
+import type { BudgetOwner, QuotaKind } from './quota-rules.ts';
+
+/** What the clients of one quota use. */
+export interface QuotaUsage extends BudgetOwner {
+  readonly kind: QuotaKind;
+  /** Per second, in the unit of the quota. */
+  readonly limit: number;
+  readonly rate: number;
+  /** The average of the throttled requests of the last windows; 0 if there were none. */
+  readonly throttleMs: number;
+  /** Requests or connections that were throttled since the budget is in use. */
+  readonly throttledCount: number;
+}
+
+/** What some clients have used of one quota. All their connections to this node share it. Times are monotonic. */
+export class Budget {
+  readonly kind: QuotaKind;
+  readonly owner: BudgetOwner;
+  readonly rate: SampledRate;
+  /** Per second. It can be altered at any time. */
+  limit: number;
+  usedMs: number;
+  readonly #windows: Windows;
+  readonly #throttleTimes: SampledRate;
+  readonly #throttles: SampledRate;
+  #throttledCount = 0;
+  #tokens = Number.POSITIVE_INFINITY;
+  #refilledMs: number;
+
+  constructor(kind: QuotaKind, owner: BudgetOwner, limit: number, windows: Windows, nowMs: number) {
+    this.kind = kind;
+    this.owner = owner;
+    this.limit = limit;
+    this.usedMs = nowMs;
+    this.#refilledMs = nowMs;
+    this.#windows = windows;
+    this.rate = new SampledRate(windows);
+    this.#throttleTimes = new SampledRate(windows);
+    this.#throttles = new SampledRate(windows);
+  }
+
+  /** The most that a client without earlier use can take at once and stay within the limit. */
+  get burst(): number {
+    const { windows, windowMs } = this.#windows;
+    return (this.limit * (windows - 1) * windowMs) / 1000;
+  }
+
+  /** How long the clients must wait until their rate is within the limit. */
+  throttleMs(nowMs: number): number {
+    return this.rate.throttleMs(this.limit, nowMs);
+  }
+
+  /** As `throttleMs`, but at most one window. So a single slow request, or a pause of the process, costs little. */
+  boundedThrottleMs(nowMs: number): number {
+    return Math.min(this.throttleMs(nowMs), this.#windows.windowMs);
+  }
+
+  /**
+   * Takes tokens from a bucket that holds those of all windows (KIP-599), also if it has too few. Returns the time until it
+   * is no longer in debt.
+   */
+  takeTokens(count: number, nowMs: number): number {
+    const { windows, windowMs } = this.#windows;
+    const refilled = this.#tokens + (this.limit * (nowMs - this.#refilledMs)) / 1000;
+    this.#tokens = Math.min(refilled, (this.limit * windows * windowMs) / 1000) - count;
+    this.#refilledMs = nowMs;
+    this.rate.record(count, nowMs);
+    return Math.max(0, Math.round((-this.#tokens * 1000) / this.limit));
+  }
+
+  throttled(ms: number, nowMs: number): void {
+    this.#throttledCount++;
+    this.#throttles.record(1, nowMs);
+    this.#throttleTimes.record(ms, nowMs);
+  }
+
+  usage(nowMs: number): QuotaUsage {
+    const { kind, owner, limit } = this;
+    const throttleMs = this.#throttleTimes.sum(nowMs) / Math.max(1, this.#throttles.sum(nowMs));
+    const rate = Math.max(0, this.rate.perSecond(nowMs));
+    return { ...owner, kind, limit, rate, throttleMs, throttledCount: this.#throttledCount };
+  }
+}

@@ -1,0 +1,173 @@
+/**
+ * Enforces the client quotas of the metadata on one node (KIP-13, 124, 219, 599, 612; ADR 0056). Corresponds to Kafka's
+ * `ClientQuotaManager`s. While no quota is set, a request costs one comparison.
+ */
+
+import { LRUCache } from 'lru-cache';
+import { textKey } from '../../../common/collections/safe-keys.ts';
+import type { Windows } from '../../../common/collections/sampled-rate.ts';
+import type { Clock } from '../../../common/platform/clock.ts';
+import type { Logger } from '../../../common/platform/logging/logger.ts';
+import { RepeatedWarnings } from '../../../common/platform/logging/repeated-warnings.ts';
+import { javaAddress } from '../../../common/platform/network/ip-address.ts';
+import type { Network } from '../../../common/platform/network/network.ts';
+import type { MetadataImage } from '../../metadata/image/image.ts';
+import { Budget, type QuotaUsage } from './budget.ts';
+import { type BudgetOwner, type ClientQuotaKind, type QuotaKind, type QuotaRule, QuotaRules } from './quota-rules.ts';
+import { type Budgets, type QuotaClient, RequestQuota } from './request-quota.ts';
+
+export interface QuotasOptions {
+  /** `quota.window.num`, `quota.window.size.seconds` */
+  readonly windows: Windows;
+  /** `controller.quota.window.num`, `controller.quota.window.size.seconds` */
+  readonly mutationWindows: Windows;
+  readonly clock: Clock;
+  readonly network: Pick<Network, 'lookup'>;
+  readonly logger: Logger;
+}
+
+/** Clients choose their ids, so the least recently used budgets are forgotten above this number. */
+const MOST_BUDGETS = 10_000;
+/** The limit for the names in all budgets. */
+const MAX_NAMES_BYTES = 16 * 1024 * 1024;
+/** Longer client ids share the budget of their beginning. */
+const MOST_NAME_CHARS = 255;
+/** Unused budgets are forgotten after this time, as in Kafka. */
+const UNUSED_MS = 3_600_000;
+
+export class Quotas implements Budgets {
+  readonly clock: Clock;
+  readonly #options: QuotasOptions;
+  readonly #warnings: RepeatedWarnings;
+  readonly #budgets = new LRUCache<string, Budget>({ max: MOST_BUDGETS, maxSize: MAX_NAMES_BYTES });
+  #quotas: MetadataImage['clientQuotas'] = new Map();
+  #rules = new QuotaRules([]);
+  #image: (() => Pick<MetadataImage, 'clientQuotas'>) | undefined;
+
+  constructor(options: QuotasOptions) {
+    this.#options = options;
+    this.clock = options.clock;
+    this.#warnings = new RepeatedWarnings(options.clock);
+  }
+
+  /** The quotas of this metadata apply from now on. */
+  follow(image: () => Pick<MetadataImage, 'clientQuotas'>): void {
+    this.#image = image;
+  }
+
+  /** Begins to measure a request. Null if no user or client id has a quota. */
+  begin(client: QuotaClient, requestBytes: number): RequestQuota | null {
+    return this.#currentRules().concernRequests ? new RequestQuota(this, client, requestBytes) : null;
+  }
+
+  budgetOf(kind: ClientQuotaKind, { principal, clientId }: QuotaClient): Budget | undefined {
+    const rule = this.#rules.find(kind, principal.name, clientId);
+    return rule === undefined ? undefined : this.#budget(kind, rule);
+  }
+
+  /**
+   * Counts a new connection, unless its address is above its `connection_creation_rate`. Then returns the milliseconds
+   * after which the connection must be closed, otherwise 0.
+   * @param ip as `Connection.clientHost`
+   */
+  connectionThrottleMs(ip: string): number {
+    const { connectionRates } = this.#currentRules();
+    const limit = connectionRates.get(ip) ?? connectionRates.get(null);
+    if (limit === undefined) return 0;
+    const budget = this.#budget('connection_creation_rate', { limit, user: '', clientId: '', ip });
+    const nowMs = this.clock.monotonic();
+    budget.rate.record(1, nowMs);
+    const throttleMs = budget.boundedThrottleMs(nowMs);
+    if (throttleMs > 0) {
+      budget.rate.record(-1, nowMs);
+      this.throttled(budget, throttleMs);
+    }
+    return throttleMs;
+  }
+
+  throttled(budget: Budget, throttleMs: number): void {
+    budget.throttled(throttleMs, this.clock.monotonic());
+    const { kind, owner, limit } = budget;
+    this.#warnings.warn(keyOf(kind, owner), (leftOut) => {
+      const message = `${described(owner)} is throttled, because it exceeds ${kind}=${limit}`;
+      this.#options.logger.info({ ...owner, quota: kind, throttleMs, leftOut }, message);
+    });
+  }
+
+  /** The budgets that were used in the last hour, and whose quota still applies. */
+  usage(): QuotaUsage[] {
+    const rules = this.#currentRules();
+    const nowMs = this.clock.monotonic();
+    this.#forgetUnused(nowMs);
+    return [...this.#budgets.values()].reverse().flatMap((budget) => {
+      const { kind, owner } = budget;
+      const rule = kind === 'connection_creation_rate' ? undefined : rules.find(kind, owner.user, owner.clientId);
+      const ofAddress =
+        owner.ip === '' ? undefined : (rules.connectionRates.get(owner.ip) ?? rules.connectionRates.get(null));
+      const limit = rule?.limit ?? ofAddress;
+      return limit === undefined ? [] : [{ ...budget.usage(nowMs), limit }];
+    });
+  }
+
+  /** Forgets what clients have used. */
+  reset(): void {
+    this.#budgets.clear();
+  }
+
+  #currentRules(): QuotaRules {
+    const quotas = this.#image?.().clientQuotas ?? this.#quotas;
+    if (quotas !== this.#quotas) {
+      this.#quotas = quotas;
+      this.#rules = new QuotaRules(quotas.values());
+      this.#addAddresses(this.#rules.connectionRates);
+    }
+    return this.#rules;
+  }
+
+  /** Quotas may name hosts, and addresses in any notation. */
+  #addAddresses(rates: QuotaRules['connectionRates']): void {
+    for (const [host, limit] of [...rates]) {
+      if (host === null) continue;
+      this.#options.network.lookup(host).then(
+        (addresses) => {
+          for (const address of addresses.map(javaAddress)) if (!rates.has(address)) rates.set(address, limit);
+        },
+        (err) =>
+          this.#options.logger.warn({ err }, `the connection quota of ${host} has no effect: the host is unknown`),
+      );
+    }
+  }
+
+  #budget(kind: QuotaKind, { limit, user, clientId, ip }: QuotaRule): Budget {
+    const owner = { user, clientId: clientId.slice(0, MOST_NAME_CHARS), ip };
+    const key = keyOf(kind, owner);
+    const nowMs = this.clock.monotonic();
+    let budget = this.#budgets.get(key);
+    if (budget === undefined) {
+      this.#forgetUnused(nowMs);
+      const { windows, mutationWindows } = this.#options;
+      budget = new Budget(kind, owner, limit, kind === 'controller_mutation_rate' ? mutationWindows : windows, nowMs);
+      // A slice of the client ID keeps all of it in memory.
+      this.#budgets.set(key, budget, { size: 2 * (key.length + user.length + clientId.length) });
+    }
+    budget.limit = limit;
+    budget.usedMs = nowMs;
+    return budget;
+  }
+
+  #forgetUnused(nowMs: number): void {
+    const oldest = () => this.#budgets.rvalues().next().value;
+    while (nowMs - (oldest()?.usedMs ?? nowMs) >= UNUSED_MS) this.#budgets.pop();
+  }
+}
+
+function keyOf(kind: QuotaKind, { user, clientId, ip }: BudgetOwner): string {
+  return textKey(`${kind} ${ip} ${user.length} ${user} ${clientId}`);
+}
+
+function described({ user, clientId, ip }: BudgetOwner): string {
+  if (ip !== '') return `address ${ip}`;
+  const client = `client id ${JSON.stringify(clientId)}`;
+  if (user === '') return client;
+  return clientId === '' ? `user ${user}` : `user ${user} with ${client}`;
+}

@@ -1,0 +1,112 @@
+/** The registry of login mechanisms. Listeners of the Kafka protocol and HTTP take theirs from here. */
+import {
+  type ScramMechanismName,
+  saltPassword,
+  scramMechanism,
+  serverKeysOf,
+} from '../../../../protocol/sasl/scram.ts';
+import type { Clock } from '../../../common/platform/clock.ts';
+import type { Logger } from '../../../common/platform/logging/logger.ts';
+import type { Random } from '../../../common/platform/random.ts';
+import type { SaslMechanismConfig, SaslMechanismName } from '../../config/security/sasl-config.ts';
+import type { HttpLogins, SaslExchange } from './mechanism.ts';
+import { OAuthServer, type TokenCheck } from './oauth-server.ts';
+import { PasswordLogins } from './password-logins.ts';
+import { PlainServer } from './plain-server.ts';
+import type { MetadataCredentials } from './scram-credentials.ts';
+import { type ScramCredentials, ScramServer } from './scram-server.ts';
+import type { EnabledMechanism } from './session.ts';
+import { TokenLogins } from './token-logins.ts';
+
+export interface MechanismPorts {
+  readonly credentials: MetadataCredentials;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly logger: Logger;
+}
+
+interface Mechanism {
+  /** For a listener. Returns a function that begins the exchange of one login. */
+  exchanges(config: SaslMechanismConfig, ports: MechanismPorts): () => SaslExchange;
+  /** For HTTP. Mechanisms with the same function share a scheme, and it gets the configs of all of them. */
+  readonly overHttp: (configs: readonly SaslMechanismConfig[], ports: MechanismPorts) => HttpLogins;
+}
+
+const withPassword: Mechanism['overHttp'] = (mechanisms, ports) => new PasswordLogins({ ...ports, mechanisms });
+
+const mechanisms: Readonly<Record<SaslMechanismName, Mechanism>> = {
+  PLAIN: {
+    exchanges:
+      ({ users }) =>
+      () =>
+        new PlainServer(users),
+    overHttp: withPassword,
+  },
+  'SCRAM-SHA-256': scram('SCRAM-SHA-256'),
+  'SCRAM-SHA-512': scram('SCRAM-SHA-512'),
+  OAUTHBEARER: {
+    exchanges(config, ports) {
+      const check = tokenCheck(config, ports);
+      return () => new OAuthServer(check);
+    },
+    overHttp: ([config], ports) => new TokenLogins(tokenCheck(config!, ports), ports.clock),
+  },
+};
+
+/** The mechanisms of a listener by name, in the order in which Kafka lists them: that of a Java `HashSet`. */
+export function enabledMechanisms(
+  configs: readonly SaslMechanismConfig[],
+  ports: MechanismPorts,
+): Map<string, EnabledMechanism> {
+  const inOrder = configs.toSorted((a, b) => Number(a.name === 'SCRAM-SHA-256') - Number(b.name === 'SCRAM-SHA-256'));
+  return new Map(
+    inOrder.map((config) => [
+      config.name,
+      { maxReauthMs: config.maxReauthMs, begin: mechanisms[config.name].exchanges(config, ports) },
+    ]),
+  );
+}
+
+/** The schemes of the `Authorization` header for these mechanisms. */
+export function httpLogins(configs: readonly SaslMechanismConfig[], ports: MechanismPorts): HttpLogins[] {
+  const schemeOf = ({ name }: SaslMechanismConfig) => mechanisms[name].overHttp;
+  return Array.from(new Set(configs.map(schemeOf)), (open) =>
+    open(
+      configs.filter((each) => schemeOf(each) === open),
+      ports,
+    ),
+  );
+}
+
+const SALT_BYTES = 16;
+
+function scram(name: ScramMechanismName): Mechanism {
+  const mechanism = scramMechanism(name);
+  const verifierOf = (password: string, salt: Buffer, iterations = mechanism.minIterations) => ({
+    ...serverKeysOf(mechanism, saltPassword(mechanism, password, salt, iterations)),
+    salt,
+    iterations,
+  });
+  return {
+    exchanges({ users }, { credentials, random }) {
+      const configured = new Map(
+        Array.from(users, ([user, password]) => [user, verifierOf(password, random.bytes(SALT_BYTES))]),
+      );
+      const known: ScramCredentials = {
+        user: (_, user) => configured.get(user) ?? credentials.user(mechanism, user),
+        token: (_, tokenId) => credentials.token(mechanism, tokenId),
+      };
+      return () => new ScramServer(mechanism, known, random);
+    },
+    overHttp: withPassword,
+  };
+}
+
+/** The library for tokens is loaded with the first one. */
+function tokenCheck({ oauth }: SaslMechanismConfig, { clock, logger }: MechanismPorts): TokenCheck {
+  let loaded: Promise<TokenCheck> | undefined;
+  return async (token) => {
+    loaded ??= import('./oauth/tokens.ts').then((tokens) => tokens.tokenCheck(oauth!, clock, logger));
+    return (await loaded)(token);
+  };
+}

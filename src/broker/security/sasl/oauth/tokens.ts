@@ -1,0 +1,80 @@
+/** Checks JSON Web Tokens as Kafka's `BrokerJwtValidator` does, or as its validator of unsecured tokens. */
+import { errors, type JWTPayload, type JWTVerifyOptions, jwtVerify, UnsecuredJWT } from 'jose';
+import type { Clock } from '../../../../common/platform/clock.ts';
+import type { Logger } from '../../../../common/platform/logging/logger.ts';
+import type { OAuthConfig } from '../../../config/security/oauth-config.ts';
+import { USER } from '../../principal.ts';
+import { InvalidToken, type TokenCheck } from '../oauth-server.ts';
+import { KeySet } from './key-set.ts';
+
+export function tokenCheck(config: OAuthConfig, clock: Clock, logger: Logger): TokenCheck {
+  const claimsOf = verifier(config, clock, logger);
+  const { subjectClaim, scopeClaim, clockSkewMs } = config;
+  const requiredScopes = config.keysUrl === null ? config.requiredScopes : [];
+  return async (token) => {
+    const times = { currentDate: new Date(clock.now()), clockTolerance: clockSkewMs / 1000 };
+    const claims = await claimsOf(token, times).catch(refuse);
+    const subject = claims[subjectClaim];
+    if (typeof subject !== 'string' || subject.trim() === '')
+      throw new InvalidToken(`it has no "${subjectClaim}" claim`);
+    const scopes = scopesOf(claims[scopeClaim], scopeClaim);
+    if (!requiredScopes.every((scope) => scopes.includes(scope))) {
+      throw new InvalidToken(`it lacks one of the scopes ${requiredScopes.join(' ')}`, requiredScopes);
+    }
+    return {
+      principal: { type: USER, name: subject.trim(), tokenAuthenticated: false },
+      expiresAtMs: Math.round(claims.exp! * 1000),
+    };
+  };
+}
+
+function verifier(config: OAuthConfig, clock: Clock, logger: Logger) {
+  type Verify = (token: string, times: JWTVerifyOptions) => Promise<JWTPayload>;
+  const unsigned: Verify = async (token, times) =>
+    UnsecuredJWT.decode(token, { ...times, requiredClaims: ['exp'] }).payload;
+  if (config.keysUrl === null) return unsigned;
+  const { issuer, audiences } = config;
+  const keys = new KeySet(config, clock, logger);
+  const expected = {
+    requiredClaims: ['exp', 'iat'],
+    ...(issuer === null ? {} : { issuer }),
+    ...(audiences.length === 0 ? {} : { audience: [...audiences] }),
+  };
+  const signed: Verify = async (token, times) => {
+    const options = { ...expected, ...times };
+    try {
+      return (await jwtVerify(token, keys.find, options)).payload;
+    } catch (failure) {
+      if (!(failure instanceof errors.JWKSMultipleMatchingKeys)) throw failure;
+      // The token does not name its key.
+      for await (const key of failure) {
+        const verified = await jwtVerify(token, key, options).catch((other) => {
+          if (!(other instanceof errors.JWSSignatureVerificationFailed)) throw other;
+        });
+        if (verified !== undefined) return verified.payload;
+      }
+      throw new errors.JWSSignatureVerificationFailed();
+    }
+  };
+  return signed;
+}
+
+/** Messages of `jose` can contain text of the token, so only those about claims are passed on. */
+function refuse(failure: unknown): never {
+  const isAboutClaims = failure instanceof errors.JWTClaimValidationFailed || failure instanceof errors.JWTExpired;
+  if (isAboutClaims) throw new InvalidToken(failure.message);
+  if (failure instanceof errors.JWKSNoMatchingKey)
+    throw new InvalidToken('its key is not one of the identity provider');
+  if (failure instanceof errors.JWSSignatureVerificationFailed) throw new InvalidToken('its signature is wrong');
+  throw new InvalidToken('it is malformed, or its algorithm is not allowed');
+}
+
+/** A list, or a text with spaces. Kafka refuses empty and repeated entries. */
+function scopesOf(claim: unknown, name: string): string[] {
+  const entries = typeof claim === 'string' ? [claim] : Array.isArray(claim) ? claim : [];
+  const scopes = entries.map((entry) => (typeof entry === 'string' ? entry.trim() : ''));
+  if (scopes.includes('') || new Set(scopes).size < scopes.length) {
+    throw new InvalidToken(`its "${name}" claim has an empty or repeated entry`);
+  }
+  return scopes.flatMap((scope) => scope.split(' '));
+}

@@ -1,0 +1,157 @@
+/**
+ * Checks a name and password in one step, as HTTP Basic needs it. The users are those of SASL listeners: PLAIN, SCRAM,
+ * and delegation tokens (token id and HMAC).
+ */
+import { createHmac, timingSafeEqual } from 'node:crypto';
+import {
+  type ScramMechanism,
+  saltPasswordAside,
+  scramMechanisms,
+  serverKeysOf,
+} from '../../../../protocol/sasl/scram.ts';
+import type { Clock } from '../../../common/platform/clock.ts';
+import type { Random } from '../../../common/platform/random.ts';
+import type { SaslConfig } from '../../config/security/sasl-config.ts';
+import { USER } from '../principal.ts';
+import { type HttpLogins, type Login, SaslFailure } from './mechanism.ts';
+import { PlainServer } from './plain-server.ts';
+import type { MetadataCredentials } from './scram-credentials.ts';
+import type { ScramVerifier } from './scram-server.ts';
+
+export interface PasswordLoginsOptions {
+  readonly mechanisms: SaslConfig['mechanisms'];
+  readonly credentials: MetadataCredentials;
+  readonly clock: Pick<Clock, 'now'>;
+  readonly random: Random;
+}
+
+const KEY_BYTES = 32;
+
+export class PasswordLogins implements HttpLogins {
+  readonly scheme = 'Basic';
+  readonly challenge = 'Basic realm="Samsa", charset="UTF-8"';
+  readonly #plain: PlainServer | null;
+  readonly #scram: readonly ScramMechanism[];
+  readonly #credentials: MetadataCredentials;
+  readonly #clock: Pick<Clock, 'now'>;
+  /** The key of the password digests below. It exists only in memory; without it the digests are useless. */
+  readonly #key: Buffer;
+  /**
+   * Digests of correct passwords, so that each is salted only once. An entry disappears with the credential it was
+   * checked against.
+   */
+  readonly #verified = new WeakMap<ScramVerifier, Buffer>();
+  /** Checks in progress, by name and digest. Clients that open many connections at once share one check. */
+  readonly #underWay = new Map<string, Promise<Login | undefined>>();
+  #salting: Promise<unknown> = Promise.resolve();
+
+  constructor({ mechanisms, credentials, clock, random }: PasswordLoginsOptions) {
+    const plain = mechanisms.find(({ name }) => name === 'PLAIN');
+    this.#plain = plain === undefined ? null : new PlainServer(plain.users);
+    this.#scram = mechanisms.flatMap(({ name }) => scramMechanisms.filter((each) => each.name === name));
+    this.#credentials = credentials;
+    this.#clock = clock;
+    this.#key = random.bytes(KEY_BYTES);
+  }
+
+  /** The login, if it can be decided without salting. Undefined also for a wrong password. */
+  known(credentials: string): Login | undefined {
+    const [name, password] = decoded(credentials);
+    return this.#ofVerified(name, password) ?? this.#ofToken(name, password) ?? this.#ofPlain(name, password);
+  }
+
+  /** Salts one password at a time, outside the event loop. */
+  async verify(credentials: string): Promise<Login> {
+    const login = await this.#salted(...decoded(credentials));
+    if (login === undefined)
+      throw new SaslFailure('wrong name or password', { toClient: 'Invalid username or password' });
+    return login;
+  }
+
+  #salted(name: string, password: string): Promise<Login | undefined> {
+    const digest = this.#digest(password);
+    const key = `${digest.toString('base64')} ${name}`;
+    let login = this.#underWay.get(key);
+    if (login === undefined) {
+      login = this.#salting.then(() => this.#ofScram(name, password, digest));
+      const done = (): void => void this.#underWay.delete(key);
+      this.#salting = login.then(done, done);
+      this.#underWay.set(key, login);
+    }
+    return login;
+  }
+
+  #ofPlain(name: string, password: string): Login | undefined {
+    try {
+      const identity = this.#plain?.step(Buffer.from(`\0${name}\0${password}`)).identity;
+      // PLAIN users come from the configuration and do not change before a restart.
+      return identity == null ? undefined : { principal: identity.principal, holds: () => true };
+    } catch (failure) {
+      if (failure instanceof SaslFailure) return undefined;
+      throw failure;
+    }
+  }
+
+  /** A token's HMAC is as good as random, so it needs no salting. */
+  #ofToken(name: string, password: string): Login | undefined {
+    const shown = () => (this.#scram.length === 0 ? undefined : this.#credentials.shownToken(name, password));
+    const token = shown();
+    if (token === undefined) return undefined;
+    const holds = (): boolean => (shown()?.expiresAtMs ?? 0) > this.#clock.now();
+    return holds() ? { principal: { type: USER, name: token.owner, tokenAuthenticated: true }, holds } : undefined;
+  }
+
+  #ofVerified(name: string, password: string): Login | undefined {
+    let digest: Buffer | undefined;
+    for (const mechanism of this.#scram) {
+      const verifier = this.#credentials.user(mechanism, name);
+      const verified = verifier === undefined ? undefined : this.#verified.get(verifier);
+      if (verifier === undefined || verified === undefined) continue;
+      digest ??= this.#digest(password);
+      if (timingSafeEqual(digest, verified)) return this.#login(mechanism, name, verifier);
+    }
+    return undefined;
+  }
+
+  async #ofScram(name: string, password: string, digest: Buffer): Promise<Login | undefined> {
+    if (this.#scram.every((mechanism) => this.#credentials.user(mechanism, name) === undefined)) {
+      await this.#saltForNobody(name, password);
+      return undefined;
+    }
+    for (const mechanism of this.#scram) {
+      const verifier = this.#credentials.user(mechanism, name);
+      if (verifier === undefined) continue;
+      const salted = await saltPasswordAside(mechanism, password, verifier.salt, verifier.iterations);
+      if (!timingSafeEqual(serverKeysOf(mechanism, salted).storedKey, verifier.storedKey)) continue;
+      this.#verified.set(verifier, digest);
+      return this.#login(mechanism, name, verifier);
+    }
+    return undefined;
+  }
+
+  /** Takes as long as the check of an existing user, so that the time does not reveal which users exist. */
+  async #saltForNobody(name: string, password: string): Promise<void> {
+    if (this.#scram.length === 0) return;
+    const salt = this.#digest(name);
+    const mechanism = this.#scram[salt[0]! % this.#scram.length]!;
+    await saltPasswordAside(mechanism, password, salt, mechanism.minIterations);
+  }
+
+  #login(mechanism: ScramMechanism, name: string, { storedKey }: ScramVerifier): Login {
+    return {
+      principal: { type: USER, name, tokenAuthenticated: false },
+      holds: () => this.#credentials.user(mechanism, name)?.storedKey.equals(storedKey) === true,
+    };
+  }
+
+  #digest(text: string): Buffer {
+    return createHmac('sha256', this.#key).update(text).digest();
+  }
+}
+
+/** Name and password of HTTP Basic (RFC 7617). Both are empty if there is no colon; no user has such a name. */
+function decoded(credentials: string): [name: string, password: string] {
+  const text = Buffer.from(credentials, 'base64').toString();
+  const colon = text.indexOf(':');
+  return colon < 0 ? ['', ''] : [text.slice(0, colon), text.slice(colon + 1)];
+}

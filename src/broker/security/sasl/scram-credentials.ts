@@ -1,0 +1,78 @@
+/** Looks up SCRAM users and delegation tokens in the metadata. */
+import { timingSafeEqual } from 'node:crypto';
+import { type ScramMechanism, saltPassword, serverKeysOf } from '../../../../protocol/sasl/scram.ts';
+import type { Random } from '../../../common/platform/random.ts';
+import { tokenHmac } from '../../metadata/control/token-control.ts';
+import type { MetadataImage } from '../../metadata/image/image.ts';
+import { scramKey } from '../../metadata/image/scram-credentials.ts';
+import { type DelegationToken, securityRecords } from '../../metadata/image/security-records.ts';
+import { splitPrincipal, USER } from '../principal.ts';
+import type { ScramCredentials, ScramVerifier, TokenVerifier } from './scram-server.ts';
+
+const SALT_BYTES = 16;
+
+export interface MetadataCredentialsOptions {
+  /** Returns the latest committed metadata. */
+  readonly image: () => MetadataImage;
+  /** `delegation.token.secret.key`; null disables tokens. */
+  readonly tokenSecret: string | null;
+  readonly random: Random;
+}
+
+export class MetadataCredentials implements ScramCredentials {
+  readonly #options: MetadataCredentialsOptions;
+  /** Salted keys by token and mechanism. Salting takes milliseconds, and many clients share a token. */
+  readonly #ofTokens = new WeakMap<DelegationToken, Map<ScramMechanism, TokenVerifier>>();
+
+  constructor(options: MetadataCredentialsOptions) {
+    this.#options = options;
+  }
+
+  user({ type }: ScramMechanism, name: string): ScramVerifier | undefined {
+    return this.#options.image().scramCredentials.get(scramKey(type, name));
+  }
+
+  token(mechanism: ScramMechanism, tokenId: string): TokenVerifier | undefined {
+    const { tokenSecret } = this.#options;
+    const token = this.#token(tokenId);
+    if (token === undefined || tokenSecret === null) return undefined;
+    let known = this.#ofTokens.get(token);
+    if (known === undefined) {
+      known = new Map();
+      this.#ofTokens.set(token, known);
+    }
+    let verifier = known.get(mechanism);
+    if (verifier === undefined) {
+      verifier = this.#verifierOf(token, tokenHmac(tokenSecret, tokenId).toString('base64'), mechanism);
+      known.set(mechanism, verifier);
+    }
+    return verifier;
+  }
+
+  /** The token with that id if `hmac` (base64) is correct. Also returns expired tokens. */
+  shownToken(tokenId: string, hmac: string): Pick<TokenVerifier, 'owner' | 'expiresAtMs'> | undefined {
+    const { tokenSecret } = this.#options;
+    const token = this.#token(tokenId);
+    if (token === undefined || tokenSecret === null) return undefined;
+    const [own, shown] = [tokenHmac(tokenSecret, tokenId), Buffer.from(hmac, 'base64')];
+    if (own.length !== shown.length || !timingSafeEqual(own, shown)) return undefined;
+    return { owner: splitPrincipal(token.owner).name, expiresAtMs: token.expirationTimestamp };
+  }
+
+  /**
+   * Tokens log in as a user. A token whose owner has another principal type is ignored: its holder would become the
+   * user of the same name.
+   */
+  #token(tokenId: string): DelegationToken | undefined {
+    const { image, tokenSecret } = this.#options;
+    const token = tokenSecret === null ? undefined : securityRecords(image()).tokens.get(tokenId);
+    return token !== undefined && splitPrincipal(token.owner).type === USER ? token : undefined;
+  }
+
+  #verifierOf({ owner, expirationTimestamp }: DelegationToken, password: string, mechanism: ScramMechanism) {
+    const salt = this.#options.random.bytes(SALT_BYTES);
+    const iterations = mechanism.minIterations;
+    const keys = serverKeysOf(mechanism, saltPassword(mechanism, password, salt, iterations));
+    return { ...keys, salt, iterations, owner: splitPrincipal(owner).name, expiresAtMs: expirationTimestamp };
+  }
+}

@@ -1,0 +1,236 @@
+/**
+ * The authentication and re-authentication (KIP-368) of one connection: its state, principal and expiry. Follows
+ * Kafka's `SaslServerAuthenticator`. The handlers of SaslHandshake and SaslAuthenticate call it.
+ */
+import { ErrorCode } from '../../../../protocol/errors.ts';
+import type { Clock } from '../../../common/platform/clock.ts';
+import { type Principal, principalName } from '../principal.ts';
+import { type SaslExchange, SaslFailure, type SaslIdentity, type SaslStep } from './mechanism.ts';
+import { assertSaslTransition, type Incoming, type SaslState, saslVerdicts, type Verdict } from './states.ts';
+
+export interface EnabledMechanism {
+  /** `connections.max.reauth.ms`; 0 or less means no limit. */
+  readonly maxReauthMs: number;
+  begin(): SaslExchange;
+}
+
+export interface SaslSessionOptions {
+  /** Mechanisms by name, in the order in which clients see them. */
+  readonly mechanisms: ReadonlyMap<string, EnabledMechanism>;
+  readonly clock: Pick<Clock, 'now' | 'monotonic'>;
+  onAuthenticated(authenticated: Authenticated): void;
+  /** See `SaslStep.refusal`. Some clients close the connection then, and the authentication never fails. */
+  onRefused?(reason: string): void;
+}
+
+export interface Authenticated {
+  readonly principal: Principal;
+  readonly isReauthentication: boolean;
+  /** Whether the client supports re-authentication. */
+  readonly knowsReauthentication: boolean;
+}
+
+/** The fields of the SaslHandshake response that are decided here. */
+interface HandshakeAnswer {
+  readonly errorCode: number;
+  readonly mechanisms: string[];
+}
+
+interface AuthenticateAnswer {
+  readonly errorCode: number;
+  readonly errorMessage: string;
+  readonly authBytes: Buffer;
+  readonly sessionLifetimeMs: number;
+}
+
+/** The minimum time between two authentications of a connection. */
+const SHORTEST_REAUTH_MS = 1000;
+const NOTHING = Buffer.alloc(0);
+
+export class SaslSession {
+  readonly #options: SaslSessionOptions;
+  #state: SaslState = 'HANDSHAKE_OR_VERSIONS_REQUEST';
+  #mechanism: { readonly name: string; readonly maxReauthMs: number; readonly exchange: SaslExchange } | null = null;
+  /** The principal of the last completed authentication. */
+  #principal: Principal | null = null;
+  #mechanismBefore: string | null = null;
+  /** The client sends tokens as frames of their own, without requests around them. */
+  #isRaw = false;
+  #expiresAtMs: number | null = null;
+  #reauthBeganMs = Number.NEGATIVE_INFINITY;
+  #knowsReauth = false;
+  #failure: string | null = null;
+
+  constructor(options: SaslSessionOptions) {
+    this.#options = options;
+  }
+
+  get state(): SaslState {
+    return this.#state;
+  }
+  get isComplete(): boolean {
+    return this.#state === 'COMPLETE';
+  }
+  /** Why the authentication failed. */
+  get failure(): string | null {
+    return this.#failure;
+  }
+  /** Whether the next frame is a raw token instead of a request. */
+  get takesRawTokens(): boolean {
+    return this.#isRaw && this.#state === 'AUTHENTICATE';
+  }
+  /** Whether any authentication of this connection was completed. */
+  get hasBeenComplete(): boolean {
+    return this.#principal !== null;
+  }
+  /** Whether the session has expired. Then only a handshake is accepted. */
+  get isExpired(): boolean {
+    return this.#expiresAtMs !== null && this.#options.clock.monotonic() > this.#expiresAtMs;
+  }
+
+  /** Decides what to do with a request. Any verdict but `serve` ends the authentication with a failure. */
+  judge(incoming: Incoming): Verdict {
+    const verdict = saslVerdicts[this.#state][incoming];
+    if (verdict !== 'serve' && this.#state !== 'FAILED') this.#fail(this.#unexpected(incoming));
+    return verdict;
+  }
+
+  /** Starts a re-authentication when a handshake arrives. Returns false if it is not allowed, or too early. */
+  beginReauthentication(): boolean {
+    if (this.#state !== 'COMPLETE' || this.#expiresAtMs === null) return false;
+    const now = this.#options.clock.monotonic();
+    if (now - this.#reauthBeganMs < SHORTEST_REAUTH_MS) return false;
+    this.#reauthBeganMs = now;
+    this.#become('REAUTH_PROCESS_HANDSHAKE');
+    return true;
+  }
+
+  /** Call it after ApiVersions was answered. */
+  toldVersions(): void {
+    if (this.#state === 'HANDSHAKE_OR_VERSIONS_REQUEST') this.#become('HANDSHAKE_REQUEST');
+  }
+
+  /** Returns null if no handshake is expected. */
+  handshake(name: string, version: number): HandshakeAnswer | null {
+    if (this.#state === 'COMPLETE' || this.#state === 'FAILED') return null;
+    const { mechanisms } = this.#options;
+    const names = [...mechanisms.keys()];
+    const mechanism = mechanisms.get(name);
+    this.#isRaw = version === 0;
+    if (mechanism === undefined) {
+      this.#fail(`Unsupported SASL mechanism; ${names.join(', ')} are enabled`);
+      return { errorCode: ErrorCode.UNSUPPORTED_SASL_MECHANISM, mechanisms: names };
+    }
+    if (this.#mechanismBefore !== null && this.#mechanismBefore !== name) {
+      this.#become('REAUTH_BAD_MECHANISM');
+    } else {
+      this.#mechanism = { name, maxReauthMs: mechanism.maxReauthMs, exchange: mechanism.begin() };
+      this.#become('AUTHENTICATE');
+    }
+    return { errorCode: ErrorCode.NONE, mechanisms: names };
+  }
+
+  /** Processes a token inside a SaslAuthenticate request. Returns null if no token is expected. */
+  authenticate(token: Buffer, version: number): AuthenticateAnswer | Promise<AuthenticateAnswer> | null {
+    if (this.#state !== 'AUTHENTICATE') return null;
+    if (version > 0) this.#knowsReauth = true;
+    const invalid =
+      `Authentication failed during ${this.#principal === null ? 'authentication' : 're-authentication'} due to ` +
+      `invalid credentials with SASL mechanism ${this.#mechanism!.name}`;
+    return this.#step(token, (outcome): AuthenticateAnswer => {
+      if (outcome instanceof SaslFailure) {
+        const errorCode = ErrorCode.SASL_AUTHENTICATION_FAILED;
+        return { errorCode, errorMessage: outcome.toClient ?? invalid, authBytes: NOTHING, sessionLifetimeMs: 0 };
+      }
+      const { challenge, lifetimeMs } = outcome;
+      return { errorCode: ErrorCode.NONE, errorMessage: '', authBytes: challenge, sessionLifetimeMs: lifetimeMs };
+    });
+  }
+
+  /** Processes a token that is a frame of its own. Returns the challenge, or null if the authentication has failed. */
+  rawToken(token: Buffer): Buffer | null | Promise<Buffer | null> {
+    return this.#step(token, (outcome) => (outcome instanceof SaslFailure ? null : outcome.challenge));
+  }
+
+  /** No other frame of the connection may be processed until a promise has settled. */
+  #step<T>(
+    token: Buffer,
+    answer: (outcome: { challenge: Buffer; lifetimeMs: number } | SaslFailure) => T,
+  ): T | Promise<T> {
+    const stepped = ({ challenge, identity, refusal }: SaslStep): T => {
+      if (refusal !== undefined) this.#options.onRefused?.(refusal);
+      return answer({ challenge, lifetimeMs: identity === null ? 0 : this.#complete(identity) });
+    };
+    const failed = (failure: unknown): T => {
+      this.#fail(failure instanceof Error ? failure.message : String(failure));
+      if (!(failure instanceof SaslFailure)) throw failure;
+      return answer(failure);
+    };
+    try {
+      const step = this.#mechanism!.exchange.step(token);
+      return step instanceof Promise ? step.then(stepped).catch(failed) : stepped(step);
+    } catch (failure) {
+      return failed(failure);
+    }
+  }
+
+  /** Completes the authentication. Returns the session's lifetime in milliseconds, 0 for no limit. */
+  #complete({ principal, expiresAtMs }: SaslIdentity): number {
+    const before = this.#principal;
+    if (before !== null && principalName(before) !== principalName(principal)) {
+      const message = `Cannot change principals during re-authentication from ${dotted(before)}: ${dotted(principal)}`;
+      throw new SaslFailure(message, { toClient: message });
+    }
+    const { name, maxReauthMs } = this.#mechanism!;
+    const { clock, onAuthenticated } = this.#options;
+    const limits = [
+      ...(expiresAtMs === null ? [] : [Math.max(0, expiresAtMs - clock.now())]),
+      ...(maxReauthMs > 0 ? [maxReauthMs] : []),
+    ];
+    const lifetimeMs = limits.length === 0 ? 0 : Math.min(...limits);
+    this.#expiresAtMs = endOf(limits.length === 0 ? null : lifetimeMs, clock.monotonic());
+    this.#mechanismBefore = name;
+    this.#mechanism = null;
+    this.#principal = principal;
+    this.#become('COMPLETE');
+    onAuthenticated({
+      principal,
+      isReauthentication: before !== null,
+      knowsReauthentication: this.#knowsReauth,
+    });
+    return lifetimeMs;
+  }
+
+  #unexpected(incoming: Incoming): string {
+    if (this.#state === 'REAUTH_BAD_MECHANISM') {
+      return `another SASL mechanism than ${this.#mechanismBefore} was requested for re-authentication`;
+    }
+    const request = `${incoming === 'other' ? '' : `${incoming} `}request`;
+    if (this.#state === 'AUTHENTICATE') return `unexpected ${request} during SASL authentication`;
+    return (
+      `unexpected ${request} during SASL handshake: the client does not log in; it needs ` +
+      'security.protocol=SASL_PLAINTEXT, or SASL_SSL on a listener with TLS'
+    );
+  }
+
+  #fail(reason: string): void {
+    this.#failure = reason;
+    this.#mechanism = null;
+    this.#become('FAILED');
+  }
+
+  #become(state: SaslState): void {
+    assertSaslTransition(this.#state, state);
+    this.#state = state;
+  }
+}
+
+/** An expired token gives no session at all. */
+function endOf(lifetimeMs: number | null, nowMs: number): number | null {
+  if (lifetimeMs === null) return null;
+  return lifetimeMs === 0 ? Number.NEGATIVE_INFINITY : nowMs + lifetimeMs;
+}
+
+function dotted({ type, name }: Principal): string {
+  return `${type}.${name}`;
+}

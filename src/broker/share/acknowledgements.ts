@@ -1,0 +1,60 @@
+/** What members say about the records that they hold. */
+import { KafkaError } from '../../../protocol/errors.ts';
+import type { OffsetRange } from './window.ts';
+
+/** A gap is an offset at which the client found no record. */
+export const AcknowledgeType = { GAP: 0, ACCEPT: 1, RELEASE: 2, REJECT: 3, RENEW: 4 } as const;
+
+/** As in requests: one type for all offsets, or one for each. */
+export interface AcknowledgementBatch extends OffsetRange {
+  readonly acknowledgeTypes: readonly number[];
+}
+
+export interface Acknowledgement extends OffsetRange {
+  readonly type: number;
+}
+
+/**
+ * Checks the batches of a partition, and returns ascending ranges of one type each.
+ * @param mayRenew whether the request has announced renewals (KIP-1222)
+ * @throws INVALID_REQUEST, INVALID_RECORD_STATE for an offset that is acknowledged twice
+ */
+export function parseAcknowledgements(batches: readonly AcknowledgementBatch[], mayRenew: boolean): Acknowledgement[] {
+  const ranges: Acknowledgement[] = [];
+  let previousOffset = -1;
+  for (const batch of batches) {
+    const { firstOffset, lastOffset, acknowledgeTypes: types } = batch;
+    const fault = faultOf(batch, previousOffset, mayRenew);
+    if (fault !== undefined) {
+      throw new KafkaError('INVALID_REQUEST', `the acknowledgement of ${firstOffset} to ${lastOffset} ${fault}`);
+    }
+    if (firstOffset === previousOffset && ranges.length > 0) {
+      throw new KafkaError('INVALID_RECORD_STATE', `offset ${firstOffset} is acknowledged twice`);
+    }
+    let start = 0;
+    for (let at = 1; at < types.length; at++) {
+      if (types[at] === types[start]) continue;
+      ranges.push({ firstOffset: firstOffset + start, lastOffset: firstOffset + at - 1, type: types[start]! });
+      start = at;
+    }
+    ranges.push({ firstOffset: firstOffset + start, lastOffset, type: types[start]! });
+    previousOffset = lastOffset;
+  }
+  return ranges;
+}
+
+function faultOf(
+  { firstOffset, lastOffset, acknowledgeTypes: types }: AcknowledgementBatch,
+  previousOffset: number,
+  mayRenew: boolean,
+): string | undefined {
+  if (firstOffset > lastOffset) return 'ends before it begins';
+  if (firstOffset < previousOffset) return 'is not in ascending order';
+  if (types.length !== 1 && types.length !== lastOffset - firstOffset + 1) {
+    return `has ${types.length} types; it needs one, or one for each offset`;
+  }
+  const highest = mayRenew ? AcknowledgeType.RENEW : AcknowledgeType.REJECT;
+  const unknown = types.find((type) => type < 0 || type > highest);
+  if (unknown === AcknowledgeType.RENEW) return 'renews a lock, which needs version 2 and IsRenewAck';
+  return unknown === undefined ? undefined : `has the unknown type ${unknown}`;
+}

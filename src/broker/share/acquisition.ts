@@ -1,0 +1,193 @@
+/** Chooses the records that a member gets from the batches that were read for it, and locks them. */
+import { allBatches, type BatchView } from '../../../protocol/records/batch.ts';
+import type { ShareGroupSettings } from '../config/share-group-config.ts';
+import type { ReadRecords } from '../replication/partition-read.ts';
+import { inState, isAcquirable, type OffsetRange, RecordState, type Run, sizeOf, type Window } from './window.ts';
+
+/** A batch of the log enters the window as a whole, unless it would exceed the window's limit by more records. */
+const MOST_RECORDS_BEYOND_LIMIT = 16_384;
+/** Records are not delivered in smaller portions before they have failed so often. */
+const FEWEST_FAILURES_FOR_PORTIONS = 2;
+/** The count is an int16, and a stored one can be anything that WriteShareGroupState was given. */
+const MOST_DELIVERIES = 0x7fff;
+
+/** What a member asks for. */
+export interface Demand {
+  readonly memberId: string;
+  readonly maxRecords: number;
+  /** The size of the ranges in which the member would like to get new records. */
+  readonly batchSize: number;
+  /** True in the mode `record_limit` (KIP-1206). Otherwise `maxRecords` is exceeded to the end of a batch. */
+  readonly isStrict: boolean;
+}
+
+export interface AcquiredRange extends OffsetRange {
+  readonly deliveryCount: number;
+}
+
+export interface Acquisition {
+  readonly acquired: readonly AcquiredRange[];
+  /** The whole batches that contain the acquired records. */
+  readonly records: Buffer[];
+  /** Offsets that have nothing to deliver: gaps of compaction, and aborted transactions. */
+  readonly archived: readonly Run[];
+}
+
+/** A batch that was read. */
+export interface FoundBatch extends OffsetRange {
+  readonly view: BatchView;
+  /** False if it is aborted or empty. Markers are delivered as in Kafka, and clients acknowledge them as gaps. */
+  readonly isDeliverable: boolean;
+}
+
+/** The batches of a read, in order. */
+export function foundBatches({ records, abortedTransactions }: ReadRecords): FoundBatch[] {
+  const coming = (abortedTransactions ?? []).toSorted((a, b) => b.firstOffset - a.firstOffset);
+  const aborting = new Set<number>();
+  const found: FoundBatch[] = [];
+  for (const buffer of records) {
+    for (const view of allBatches(buffer)) {
+      const { baseOffset: firstOffset, lastOffset } = view;
+      while (coming.length > 0 && coming.at(-1)!.firstOffset <= lastOffset) aborting.add(coming.pop()!.producerId);
+      if (view.isControl) aborting.delete(view.producerId);
+      const isAborted = view.isTransactional && aborting.has(view.producerId);
+      found.push({ firstOffset, lastOffset, view, isDeliverable: !isAborted && view.count > 0 });
+    }
+  }
+  return found;
+}
+
+/**
+ * Locks records of `found` until `dueMs`.
+ * @param found at least one batch, read from `fetchOffset`, which is not after the window's end
+ */
+export function acquire(
+  window: Window,
+  { fetchOffset, found }: { readonly fetchOffset: number; readonly found: readonly FoundBatch[] },
+  demand: Demand,
+  settings: Pick<ShareGroupSettings, 'maxRecordLocks' | 'deliveryCountLimit'>,
+  dueMs: number,
+): Acquisition {
+  const read = { firstOffset: fetchOffset, lastOffset: found.at(-1)!.lastOffset };
+  const deliverable = found.filter(({ isDeliverable }) => isDeliverable);
+  const wanted = Math.min(demand.maxRecords - acquirableIn(window, read), settings.maxRecordLocks - window.size);
+  window.extend(newBatches(window.endOffset, found, wanted, demand));
+  const archived = window.change(gapsIn(read, deliverable), (run) =>
+    run.deliveryState === RecordState.AVAILABLE ? inState(run, RecordState.ARCHIVED) : run,
+  );
+  const { memberId } = demand;
+  const locked = window.change(choose(window, read, deliverable, demand, settings.deliveryCountLimit), (run) => ({
+    ...run,
+    deliveryState: RecordState.ACQUIRED,
+    deliveryCount: Math.min(run.deliveryCount + 1, MOST_DELIVERIES),
+    memberId,
+    dueMs,
+  }));
+  const acquired = locked.map(({ firstOffset, lastOffset, deliveryCount }) => ({
+    firstOffset,
+    lastOffset,
+    deliveryCount,
+  }));
+  return { acquired, records: bytesWith(acquired, deliverable), archived };
+}
+
+function acquirableIn(window: Window, { firstOffset, lastOffset }: OffsetRange): number {
+  let count = 0;
+  for (const run of window.runs) {
+    if (!isAcquirable(run)) continue;
+    count += Math.max(0, Math.min(run.lastOffset, lastOffset) - Math.max(run.firstOffset, firstOffset) + 1);
+  }
+  return count;
+}
+
+/** The offsets from `endOffset` on that contain `wanted` records, divided at the starts of batches. */
+function newBatches(endOffset: number, found: readonly FoundBatch[], wanted: number, demand: Demand): OffsetRange[] {
+  const ranges: OffsetRange[] = [];
+  let firstOffset = endOffset;
+  let next = endOffset;
+  let left = wanted;
+  for (const batch of found) {
+    if (left <= 0) break;
+    if (batch.lastOffset < next) continue;
+    const from = Math.max(batch.firstOffset, next);
+    if (!demand.isStrict && from > firstOffset && from - firstOffset >= demand.batchSize) {
+      ranges.push({ firstOffset, lastOffset: from - 1 });
+      firstOffset = from;
+    }
+    next = batch.lastOffset + 1;
+    if (!batch.isDeliverable) continue;
+    next = Math.min(next, from + left + MOST_RECORDS_BEYOND_LIMIT);
+    left -= next - from;
+  }
+  if (next > firstOffset) ranges.push({ firstOffset, lastOffset: next - 1 });
+  return ranges;
+}
+
+/** The offsets of `range` that are in none of the batches. */
+function gapsIn(range: OffsetRange, batches: readonly OffsetRange[]): OffsetRange[] {
+  const gaps: OffsetRange[] = [];
+  let next = range.firstOffset;
+  for (const { firstOffset, lastOffset } of batches) {
+    if (firstOffset > next) gaps.push({ firstOffset: next, lastOffset: firstOffset - 1 });
+    next = Math.max(next, lastOffset + 1);
+  }
+  if (next <= range.lastOffset) gaps.push({ firstOffset: next, lastOffset: range.lastOffset });
+  return gaps;
+}
+
+/**
+ * The first acquirable records of `read`. A record that kills its consumer takes its neighbours along. So records that
+ * have failed often come without others, in portions that halve with each delivery, and alone in their last one
+ * (`SharePartition.acquireSubsetBatchRecords`).
+ */
+function choose(
+  window: Window,
+  read: OffsetRange,
+  batches: readonly OffsetRange[],
+  { maxRecords, isStrict }: Demand,
+  deliveryCountLimit: number,
+): OffsetRange[] {
+  const suspectFrom = Math.max(FEWEST_FAILURES_FOR_PORTIONS, Math.ceil(deliveryCountLimit / 2));
+  const chosen: OffsetRange[] = [];
+  let count = 0;
+  let stopOffset = read.lastOffset;
+  let portion: { readonly of: OffsetRange; readonly size: number } | undefined;
+  for (const run of window.runs) {
+    if (run.firstOffset > stopOffset || count === portion?.size) break;
+    if (run.lastOffset < read.firstOffset || !isAcquirable(run)) continue;
+    const { deliveryCount, batch } = run;
+    if (portion !== undefined && batch !== portion.of) break;
+    if (deliveryCount >= suspectFrom) {
+      const isLastDelivery = deliveryCount >= deliveryCountLimit - 1;
+      if (count > 0 && (isLastDelivery || portion === undefined)) break;
+      const halved = Math.floor(sizeOf(batch) / 2 ** (deliveryCount - suspectFrom + 1));
+      portion ??= { of: batch, size: isLastDelivery ? 1 : Math.max(1, halved) };
+    }
+    const firstOffset = Math.max(run.firstOffset, read.firstOffset);
+    const fullAt = firstOffset + maxRecords - count - 1;
+    if (count < maxRecords && fullAt <= Math.min(run.lastOffset, stopOffset)) {
+      stopOffset = isStrict ? fullAt : batches.find(({ lastOffset }) => lastOffset >= fullAt)!.lastOffset;
+    }
+    let lastOffset = Math.min(run.lastOffset, stopOffset);
+    if (portion !== undefined) lastOffset = Math.min(lastOffset, firstOffset + portion.size - count - 1);
+    chosen.push({ firstOffset, lastOffset });
+    count += lastOffset - firstOffset + 1;
+  }
+  return chosen;
+}
+
+/** The bytes of the batches that contain offsets of `ranges`. Neighbours in memory are one buffer. */
+function bytesWith(ranges: readonly OffsetRange[], batches: readonly FoundBatch[]): Buffer[] {
+  const pieces: { readonly buffer: Buffer; readonly start: number; end: number }[] = [];
+  let at = 0;
+  for (const { firstOffset, lastOffset, view } of batches) {
+    while (at < ranges.length && ranges[at]!.lastOffset < firstOffset) at++;
+    if (at === ranges.length) break;
+    if (ranges[at]!.firstOffset > lastOffset) continue;
+    const { buffer, start, sizeInBytes } = view;
+    const last = pieces.at(-1);
+    if (last?.buffer === buffer && last.end === start) last.end += sizeInBytes;
+    else pieces.push({ buffer, start, end: start + sizeInBytes });
+  }
+  return pieces.map(({ buffer, start, end }) => buffer.subarray(start, end));
+}

@@ -1,0 +1,210 @@
+/** Writes the records that a share group has given up to its dead-letter topic (KIP-1191). */
+
+import { isRetriable, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
+import {
+  allBatches,
+  BATCH_HEADER_BYTES,
+  type NewRecord,
+  type Record,
+  records,
+} from '../../../protocol/records/batch.ts';
+import { buildBatch } from '../../../protocol/records/builder.ts';
+import { type Clock, sleep } from '../../common/platform/clock.ts';
+import type { Settings } from '../config/settings.ts';
+import type { ExcerptLimits } from '../log/excerpt.ts';
+import { ConfigResource, type MetadataImage, type TopicImage } from '../metadata/image/image.ts';
+import type { FetchPorts } from '../replication/fetch.ts';
+import { THIS_BROKER } from '../replication/fetch-memory.ts';
+import type { Partition } from '../replication/partition.ts';
+import { readLogs } from './log-read.ts';
+import type { DeadRecords } from './share-ports.ts';
+import type { Run } from './window.ts';
+
+const ENABLE = 'errors.deadletterqueue.group.enable';
+const AUTO_CREATE = 'errors.deadletterqueue.auto.create.topics.enable';
+const PREFIX = 'errors.deadletterqueue.topic.name.prefix';
+/** Kafka's pauses between its attempts. */
+const RETRY_DELAYS_MS = [1000, 2000, 4000, 8000, 16_000];
+/** Limits of one batch, so that building it does not hold the event loop. */
+const MOST_LETTERS = 200;
+const MOST_BYTES = 1024 * 1024;
+/** The most that the lengths, the offset and the timestamp of a record take, and the lengths of a header. */
+const RECORD_OVERHEAD_BYTES = 36;
+const HEADER_OVERHEAD_BYTES = 4;
+
+export interface DeadLetterPorts extends FetchPorts {
+  readonly clock: Clock;
+  readonly image: () => MetadataImage;
+  /** The broker's current ones. */
+  readonly settings: () => Settings;
+  readonly maxMessageBytes: (topic: string) => number;
+  /** See `excerpt`. */
+  readonly excerpt: (batch: Buffer, limits: ExcerptLimits) => Promise<Buffer>;
+  /** Resolves when this broker knows the topic. Rejects with a `KafkaError`. */
+  readonly createTopic: (name: string, configs: readonly { name: string; value: string }[]) => Promise<void>;
+  /** With acks=all. Rejects with a `KafkaError`. */
+  readonly produce: (leaderId: number, topic: TopicImage, partition: number, batch: Buffer) => Promise<void>;
+}
+
+/** Resolves when all letters are committed. Rejects with a `KafkaError` that says what is wrong with the topic. */
+export async function writeDeadLetters(dead: DeadRecords, ports: DeadLetterPorts): Promise<void> {
+  const { deadLetters } = dead.group.settings();
+  // The topic was removed from the group's configs after the records were given up.
+  if (deadLetters === undefined) return;
+  const { topic, copiesRecords } = deadLetters;
+  await repeat(() => prepareTopic(topic, ports), dead.signal, ports.clock);
+  const roomBytes = ports.maxMessageBytes(topic) - BATCH_HEADER_BYTES;
+  let letters: NewRecord[] = [];
+  let bytes = 0;
+  let originals: Originals = { byOffset: new Map(), nextOffset: copiesRecords ? 0 : Number.POSITIVE_INFINITY };
+  for (const run of dead.runs) {
+    for (let offset = run.firstOffset; offset <= run.lastOffset; offset++) {
+      if (offset >= originals.nextOffset) originals = await awaitOriginals(dead, offset, ports);
+      const original = originals.byOffset.get(offset);
+      const bare = { timestamp: ports.clock.now(), key: null, value: null, headers: headersOf(dead, run, offset) };
+      const copy = original === undefined ? bare : { ...bare, key: original.key, value: original.value };
+      const letter = bytesOf(copy) <= roomBytes ? copy : bare;
+      const isFull = letters.length === MOST_LETTERS || bytes + bytesOf(letter) > Math.min(roomBytes, MOST_BYTES);
+      if (isFull && letters.length > 0) {
+        await send(dead, topic, letters, ports);
+        [letters, bytes] = [[], 0];
+      }
+      letters.push(letter);
+      bytes += bytesOf(letter);
+    }
+  }
+  await send(dead, topic, letters, ports);
+}
+
+/** Checks that the topic may take dead letters, and creates it if the broker's configs allow that. */
+async function prepareTopic(topic: string, { image, settings, createTopic }: DeadLetterPorts): Promise<void> {
+  const prefix = settings().text(PREFIX) ?? '';
+  if (!topic.startsWith(prefix)) {
+    throw new KafkaError('INVALID_CONFIG', `the name ${topic} must begin with ${prefix} (the broker's ${PREFIX})`);
+  }
+  if (!image().topicsByName.has(topic)) {
+    if (settings().value(AUTO_CREATE) !== true) {
+      const fix = `Create it with ${ENABLE}=true, or set the broker's ${AUTO_CREATE}=true.`;
+      throw new KafkaError('INVALID_CONFIG', `the topic ${topic} does not exist. ${fix}`);
+    }
+    await createTopic(topic, [
+      { name: ENABLE, value: 'true' },
+      { name: 'message.timestamp.type', value: 'CreateTime' },
+    ]);
+  }
+  if (image().configs(ConfigResource.TOPIC, topic).get(ENABLE)?.trim().toLowerCase() !== 'true') {
+    throw new KafkaError('INVALID_CONFIG', `the topic ${topic} takes no dead letters. Set its config ${ENABLE}=true.`);
+  }
+}
+
+function headersOf({ group, partition: { topicPartition } }: DeadRecords, run: Run, offset: number) {
+  // The cause is not stored, so a later leader goes by the count.
+  const isRejected = run.isRejected || run.deliveryCount < group.settings().deliveryCountLimit;
+  return Object.entries({
+    topic: topicPartition.topic,
+    partition: topicPartition.partition,
+    offset,
+    group: group.id,
+    'delivery.count': run.deliveryCount,
+    message: isRejected ? 'Offset rejected by client.' : 'Offset delivery count exceeded the threshold.',
+  }).map(([name, value]) => ({ key: `__dlq.errors.${name}`, value: Buffer.from(String(value)) }));
+}
+
+function bytesOf({ key, value, headers = [] }: NewRecord): number {
+  let bytes = RECORD_OVERHEAD_BYTES + (key?.length ?? 0) + (value?.length ?? 0);
+  for (const header of headers) bytes += HEADER_OVERHEAD_BYTES + header.key.length + (header.value?.length ?? 0);
+  return bytes;
+}
+
+/** The records that the log still has, from an offset up to `nextOffset`. */
+interface Originals {
+  readonly byOffset: ReadonlyMap<number, Record>;
+  readonly nextOffset: number;
+}
+
+/** Waits for a disk or a store that fails. After the last attempt, the remaining letters from there have no key and value. */
+function awaitOriginals(
+  { partition, signal }: DeadRecords,
+  offset: number,
+  ports: DeadLetterPorts,
+): Promise<Originals> {
+  return repeat(() => readOriginals(partition, offset, ports), signal, ports.clock).catch((error) => {
+    if (signal.aborted || !(error instanceof KafkaError)) throw error;
+    const { localStartOffset } = partition.log;
+    return { byOffset: new Map(), nextOffset: offset < localStartOffset ? localStartOffset : Number.POSITIVE_INFINITY };
+  });
+}
+
+/** Reads from the batch at `offset`. What cannot be read becomes a letter without key and value. */
+async function readOriginals(partition: Partition, offset: number, ports: DeadLetterPorts): Promise<Originals> {
+  // Each batch may take a millisecond to decompress.
+  await new Promise<void>((resolve) => ports.clock.nextTurn(resolve));
+  const none = (nextOffset: number): Originals => ({ byOffset: new Map(), nextOffset });
+  const fetchOffset = Math.max(offset, partition.log.logStartOffset);
+  // A new leader may not know yet that the records are committed.
+  const limits = { client: THIS_BROKER, maxBytes: 1, isolation: 'logEnd' } as const;
+  const { reads, release } = await readLogs([{ partition, fetchOffset, maxBytes: 1 }], limits, ports);
+  if (reads[0]!.pending !== undefined) {
+    // The records are on their way from remote storage. The read has waited for them for a while.
+    release();
+    return readOriginals(partition, offset, ports);
+  }
+  const { error } = reads[0]!;
+  if (error?.error === 'KAFKA_STORAGE_ERROR' || error?.error === 'REPLICA_NOT_AVAILABLE') {
+    release();
+    throw error;
+  }
+  try {
+    const [batch] = reads[0]!.data.records.flatMap(allBatches);
+    if (batch === undefined) return none(offset + 1);
+    if (batch.isControl) return none(batch.nextOffset);
+    const copy =
+      batch.magic < 2
+        ? batch.bytes()
+        : await ports.excerpt(batch.bytes(), {
+            fromOffset: fetchOffset,
+            maxRecords: MOST_LETTERS,
+            maxBytes: MOST_BYTES,
+          });
+    // The memory of the read is given back, and an excerpt of an uncompressed batch may be the batch itself.
+    const part = allBatches(Buffer.from(copy))[0]!;
+    return { byOffset: new Map(Array.from(records(part), (each) => [each.offset, each])), nextOffset: part.nextOffset };
+  } catch (error) {
+    if (error instanceof KafkaError) return none(offset + 1);
+    throw error;
+  } finally {
+    release();
+  }
+}
+
+async function send(dead: DeadRecords, name: string, letters: NewRecord[], ports: DeadLetterPorts): Promise<void> {
+  const counts = dead.group.deadLetters;
+  const produce = async (): Promise<void> => {
+    const topic = ports.image().topicsByName.get(name);
+    if (topic === undefined) throw new KafkaError('INVALID_CONFIG', `the topic ${name} was deleted`);
+    const partition = dead.partition.topicPartition.partition % topic.partitions.size;
+    counts.requests++;
+    try {
+      await ports.produce(topic.partitions.get(partition)!.leader, topic, partition, buildBatch(letters));
+    } catch (error) {
+      counts.failedRequests++;
+      throw error;
+    }
+  };
+  await repeat(produce, dead.signal, ports.clock);
+  counts.records += letters.length;
+}
+
+/** Repeats `work` after retriable errors. */
+async function repeat<T>(work: () => Promise<T>, signal: AbortSignal, clock: Clock): Promise<T> {
+  for (let attempt = 0; ; attempt++) {
+    signal.throwIfAborted();
+    try {
+      return await work();
+    } catch (thrown) {
+      const delayMs = RETRY_DELAYS_MS[attempt];
+      if (delayMs === undefined || signal.aborted || !isRetriable(toKafkaError(thrown).error)) throw thrown;
+      await sleep(clock, delayMs, signal);
+    }
+  }
+}

@@ -1,0 +1,74 @@
+/** Reads for share groups, through the same `Fetch` as consumers, but without its wait. */
+import { isPromise } from '../../common/async/sync-promise.ts';
+import { Fetch, type FetchOptions, type FetchPorts } from '../replication/fetch.ts';
+import type { Partition } from '../replication/partition.ts';
+import type { FetchPartition, PartitionRead } from '../replication/partition-read.ts';
+
+export interface WantedRead {
+  readonly partition: Partition;
+  readonly fetchOffset: number;
+  readonly maxBytes: number;
+}
+
+export interface LogRead {
+  /** In the order of the wanted partitions. The first one with records has at least one batch. */
+  readonly reads: readonly PartitionRead[];
+  /** Frees the memory of the records. Call it once. */
+  release(): void;
+}
+
+/** Returns a promise only if a file must be read. */
+export function readLogs(
+  wanted: readonly WantedRead[],
+  { client, maxBytes, isolation }: Pick<FetchOptions, 'client' | 'maxBytes' | 'isolation'>,
+  ports: FetchPorts,
+): LogRead | PromiseLike<LogRead> {
+  const partitions = new Map<FetchPartition, Partition>();
+  for (const { partition, fetchOffset, maxBytes } of wanted) {
+    const { topicPartition, topicId } = partition;
+    const request = {
+      topic: topicPartition.topic,
+      topicId,
+      partition: topicPartition.partition,
+      fetchOffset,
+      maxBytes,
+      currentLeaderEpoch: -1,
+      lastFetchedEpoch: -1,
+      logStartOffset: -1,
+    };
+    partitions.set(request, partition);
+  }
+  const options = {
+    client,
+    maxWaitMs: 0,
+    minBytes: 0,
+    maxBytes,
+    isolation,
+    follower: undefined,
+    throttle: undefined,
+    readsAnyReplica: false,
+    closestReplica: undefined,
+    // The offsets of the batches decide what is acquired.
+    mayStayInFile: false,
+    find: (request: FetchPartition) => partitions.get(request)!,
+  };
+  let release = (): void => {};
+  const answer = {
+    answerTurn: () => true,
+    onDisconnect: () => () => {},
+    onAnswerSent: (callback: () => void): void => {
+      release = callback;
+    },
+    waitEnded: () => {},
+    hasRecords: false,
+  };
+  const reads = new Fetch([...partitions.keys()], options, answer, ports).start();
+  if (!isPromise(reads)) return { reads: reads!, release };
+  return reads.then(
+    (late) => ({ reads: late!, release }),
+    (error) => {
+      release();
+      throw error;
+    },
+  );
+}

@@ -1,0 +1,223 @@
+/** A member's fetch: acquires records of its share partitions, and waits if there are none. Kafka's `DelayedShareFetch`. */
+import type { KafkaError } from '../../../protocol/errors.ts';
+import { isPromise, SyncPromise } from '../../common/async/sync-promise.ts';
+import type { FetchAnswer } from '../replication/fetch.ts';
+import type { Acquisition, Demand } from './acquisition.ts';
+import { type LogRead, readLogs } from './log-read.ts';
+import { isolationOf, type NextRead } from './read-planner.ts';
+import type { SharePartition } from './share-partition.ts';
+import type { SharePorts } from './share-ports.ts';
+import { sizeOf } from './window.ts';
+
+/** A fetch waits so long for a busy partition even if its time is over. Otherwise a short one would miss records. */
+const BUSY_WAIT_MS = 500;
+/** Of a partition, unless its first batch is larger. The event loop looks at each batch that was read. */
+const MOST_READ_BYTES = 4 * 1024 * 1024;
+
+export interface ShareFetchOptions extends Demand {
+  /** See `FetchOptions.client`. */
+  readonly client: string;
+  /** In monotonic time. */
+  readonly deadlineMs: number;
+  readonly minBytes: number;
+  readonly maxBytes: number;
+  /** Whether the member's session still exists. Without it nobody would release the records. */
+  readonly mayAcquire: () => boolean;
+}
+
+/** The partitions that have records or an error. */
+export type ShareFetchResult = ReadonlyMap<SharePartition, Acquisition | KafkaError>;
+
+interface Planned {
+  readonly share: SharePartition;
+  readonly next: NextRead;
+}
+
+export class ShareFetch extends SyncPromise<ShareFetchResult> {
+  readonly #shares: readonly SharePartition[];
+  readonly #options: ShareFetchOptions;
+  readonly #answer: FetchAnswer;
+  readonly #ports: SharePorts;
+  readonly #result = new Map<SharePartition, Acquisition | KafkaError>();
+  /** Reads that brought too little. Only a change of their offsets is worth another attempt. */
+  readonly #tried = new Map<SharePartition, NextRead & { readonly wasEmpty: boolean }>();
+  #deadlineMs: number;
+  #busyDeadlineMs: number;
+  #wakeUp: (() => void) | undefined;
+
+  /** @param shares at least one, all of the same group, in the order in which they are served */
+  constructor(shares: readonly SharePartition[], options: ShareFetchOptions, answer: FetchAnswer, ports: SharePorts) {
+    super();
+    this.#shares = shares;
+    this.#options = options;
+    this.#answer = answer;
+    this.#ports = ports;
+    this.#deadlineMs = options.deadlineMs;
+    this.#busyDeadlineMs = ports.clock.monotonic() + BUSY_WAIT_MS;
+  }
+
+  start(): this {
+    this.#attempt();
+    return this;
+  }
+
+  /** The fetch waits no longer, and answers with what there is. */
+  endWait(): void {
+    this.#deadlineMs = Number.NEGATIVE_INFINITY;
+    this.#busyDeadlineMs = Number.NEGATIVE_INFINITY;
+    this.#wakeUp?.();
+  }
+
+  /** Never throws, because appends call it. */
+  #guarded(step: () => void): void {
+    try {
+      step();
+    } catch (error) {
+      this.reject(error);
+    }
+  }
+
+  /** Synchronous if the records are in memory, so that the next waiting fetch sees what is left. */
+  #attempt(): void {
+    const read = (isHere: boolean): void =>
+      this.#guarded(() => (isHere && this.#options.mayAcquire() ? this.#read() : this.resolve(this.#result)));
+    // Records are locked only when they can be sent.
+    const turn = this.#answer.answerTurn();
+    if (turn instanceof Promise) void turn.then(read);
+    else read(turn);
+  }
+
+  #read(): void {
+    const { maxRecords, minBytes, maxBytes } = this.#options;
+    const plan: Planned[] = [];
+    let left = maxRecords;
+    for (const share of this.#shares) {
+      share.followLog();
+      if (share.failure !== undefined) this.#result.set(share, share.failure);
+      const next = left > 0 ? share.nextRead(left) : undefined;
+      if (next === undefined || (this.#wasTried(share, next) && this.#tried.get(share)!.wasEmpty)) continue;
+      plan.push({ share, next });
+      left -= next.expectedRecords;
+    }
+    if (plan.length === 0) {
+      this.#waitOrFinish();
+      return;
+    }
+    const wanted = plan.map(({ share: { partition }, next }) => ({
+      partition,
+      fetchOffset: next.fetchOffset,
+      maxBytes: Math.min(Math.max(next.maxBytes, minBytes), MOST_READ_BYTES),
+    }));
+    const isolation = isolationOf(plan[0]!.share.group.settings());
+    const read = readLogs(wanted, { client: this.#options.client, maxBytes, isolation }, this.#ports);
+    const isFull = left <= 0;
+    if (!isPromise(read)) {
+      this.#take(plan, read, isFull);
+      return;
+    }
+    const reservations = plan.map(({ share }) => share.reserve());
+    const endReservations = (): void => {
+      for (const end of reservations) end();
+    };
+    read
+      .then((late) => this.#take(plan, late, isFull))
+      .then(endReservations, (error) => {
+        endReservations();
+        this.reject(error);
+      });
+  }
+
+  #take(plan: readonly Planned[], { reads, release }: LogRead, isFull: boolean): void {
+    const { clock } = this.#ports;
+    const { minBytes, maxBytes, mayAcquire } = this.#options;
+    const bytes = reads.reduce((sum, { availableBytes }) => sum + availableBytes, 0);
+    const isEnough =
+      isFull || bytes >= Math.min(minBytes, maxBytes, MOST_READ_BYTES) || clock.monotonic() >= this.#deadlineMs;
+    let left = isEnough && mayAcquire() ? this.#options.maxRecords : 0;
+    let hasBytes = false;
+    try {
+      plan.forEach(({ share, next }, i) => {
+        const read = reads[i]!;
+        // The log start has moved during the read. The next attempt follows it.
+        if (read.error !== undefined && read.error.error !== 'OFFSET_OUT_OF_RANGE') this.#result.set(share, read.error);
+        // After the first batch, a read may be empty for lack of memory.
+        const wasEmpty = read.recordsBytes === 0 && !hasBytes;
+        hasBytes ||= read.recordsBytes > 0;
+        // Records on their way from remote storage are asked for again. The read waits for them.
+        const isComing = read.pending !== undefined && bytes === 0;
+        if (!isComing && (wasEmpty || !isEnough)) this.#tried.set(share, { ...next, wasEmpty });
+        if (left <= 0 || read.recordsBytes === 0) return;
+        const acquisition = share.acquire({ ...this.#options, maxRecords: left }, next, read);
+        if (acquisition === undefined || acquisition.acquired.length === 0) return;
+        this.#result.set(share, acquisition);
+        for (const range of acquisition.acquired) left -= sizeOf(range);
+      });
+    } finally {
+      if (this.#result.size > 0) this.#answer.onAnswerSent(release);
+      else release();
+    }
+    if (this.#result.size > 0) this.resolve(this.#result);
+    // In a later turn: there may be gigabytes of aborted records to pass.
+    else clock.nextTurn(() => this.#guarded(() => this.#waitOrFinish()));
+  }
+
+  #wasTried(share: SharePartition, { fetchOffset, endOffset }: NextRead): boolean {
+    const tried = this.#tried.get(share);
+    return tried?.fetchOffset === fetchOffset && tried.endOffset === endOffset;
+  }
+
+  #hasNews(share: SharePartition): boolean {
+    if (share.failure !== undefined) return true;
+    const next = share.nextRead(1);
+    return next !== undefined && !this.#wasTried(share, next);
+  }
+
+  #waitOrFinish(): void {
+    const { clock, stats } = this.#ports;
+    const nowMs = clock.monotonic();
+    if (this.#result.size > 0) this.resolve(this.#result);
+    else if (nowMs < this.#deadlineMs) this.#park(this.#deadlineMs - nowMs, (share) => this.#hasNews(share));
+    else {
+      const awaited = this.#shares.filter((share) => share.isBusy || this.#hasNews(share));
+      if (awaited.length > 0 && nowMs < this.#busyDeadlineMs) {
+        this.#park(this.#busyDeadlineMs - nowMs, (share) => awaited.includes(share) && !share.isBusy);
+        return;
+      }
+      stats.expiredFetches++;
+      this.resolve(this.#result);
+    }
+  }
+
+  #park(timeoutMs: number, isWorthTrying: (share: SharePartition) => boolean): void {
+    const byKey = new Map(this.#shares.map((share) => [share.waitKey, share]));
+    let isOver = false;
+    const end = (): void => {
+      isOver = true;
+      this.#wakeUp = undefined;
+      forget();
+      this.#answer.waitEnded();
+    };
+    const forget = this.#answer.onDisconnect(() => {
+      if (isOver) return;
+      giveUp();
+      end();
+      this.resolve(this.#result);
+    });
+    this.#wakeUp = () => {
+      giveUp();
+      end();
+      this.#attempt();
+    };
+    const giveUp = this.#ports.parked.park({
+      operation: 'ShareFetch',
+      keys: [...byKey.keys()],
+      timeoutMs: Math.ceil(timeoutMs),
+      isSatisfied: (key) => (key === undefined ? this.#shares.some(isWorthTrying) : isWorthTrying(byKey.get(key)!)),
+      complete: (isStopping) => {
+        end();
+        if (isStopping) this.resolve(this.#result);
+        else this.#attempt();
+      },
+    });
+  }
+}

@@ -1,0 +1,413 @@
+/**
+ * A partition as one share group reads it, on the partition's leader. Locks are only in memory. Every other change of a
+ * record's state is stored by the share coordinator, and an acknowledgement takes effect only then (ADR 0052).
+ */
+import { type ErrorName, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
+import type { Timer } from '../../common/platform/clock.ts';
+import { redeliveryDelayMs } from '../config/share-group-config.ts';
+import { type SharePartitionKey, UNINITIALIZED } from '../coordinator/share/persister.ts';
+import type { Partition } from '../replication/partition.ts';
+import type { PartitionRead } from '../replication/partition-read.ts';
+import { type Acknowledgement, AcknowledgeType } from './acknowledgements.ts';
+import { type Acquisition, acquire, type Demand, foundBatches } from './acquisition.ts';
+import { firstOffsetOf, type NextRead, ReadPlanner } from './read-planner.ts';
+import type { ShareGroup, SharePorts } from './share-ports.ts';
+import { inState, isComplete, NEVER, RecordState, type Run, sizeOf, Window } from './window.ts';
+
+const { AVAILABLE, ACQUIRED, ACKNOWLEDGED, ARCHIVING, ARCHIVED } = RecordState;
+
+/** Errors of the share coordinator after which the state in memory is worthless, and what clients get for them. */
+const FENCING: Readonly<Partial<Record<ErrorName, ErrorName>>> = {
+  FENCED_LEADER_EPOCH: 'NOT_LEADER_OR_FOLLOWER',
+  FENCED_STATE_EPOCH: 'NOT_LEADER_OR_FOLLOWER',
+  UNKNOWN_TOPIC_OR_PARTITION: 'UNKNOWN_TOPIC_OR_PARTITION',
+  // The group has no state for the partition.
+  INVALID_REQUEST: 'UNKNOWN_SERVER_ERROR',
+};
+
+export class SharePartition {
+  readonly group: ShareGroup;
+  readonly partition: Partition;
+  /** The key under which fetches wait in `ParkedRequests`. Names of partitions have no space. */
+  readonly waitKey: string;
+  /** Records whose lock has expired, for metrics. */
+  expiredLocks = 0;
+  readonly #key: SharePartitionKey;
+  readonly #ports: SharePorts;
+  readonly #onClosed: () => void;
+  readonly #planner = new ReadPlanner();
+  #leaderEpoch: number;
+  /** Replaced when the state is loaded, and if an administrator has changed it. */
+  #window = new Window(UNINITIALIZED);
+  #stateEpoch: number | undefined;
+  #storedStartOffset = UNINITIALIZED;
+  #isLoading = false;
+  #isReading = false;
+  #isWanted = false;
+  #isInDoubt = false;
+  #writes = 0;
+  /** Defined while dead letters are written. */
+  #archiving: AbortController | undefined;
+  #failure: KafkaError | undefined;
+  #timer: Timer | undefined;
+  #timerMs = NEVER;
+  #wakeUps = 0;
+
+  /** @param onClosed called once, when the share partition has failed or is no longer needed */
+  constructor(group: ShareGroup, partition: Partition, ports: SharePorts, onClosed: () => void) {
+    this.group = group;
+    this.partition = partition;
+    this.waitKey = `${partition.name} ${group.id}`;
+    this.#key = { groupId: group.id, topicId: partition.topicId, partition: partition.topicPartition.partition };
+    this.#ports = ports;
+    this.#onClosed = onClosed;
+    this.#leaderEpoch = partition.leaderEpoch;
+  }
+
+  /** Why it is closed; undefined while it is open. */
+  get failure(): KafkaError | undefined {
+    return this.#failure;
+  }
+
+  /** Whether there may be records in a moment: the state is being loaded, or another fetch reads a file. */
+  get isBusy(): boolean {
+    return this.#isLoading || this.#isReading;
+  }
+
+  /** For metrics. */
+  get window(): Pick<Window, 'size' | 'runs' | 'count'> {
+    return this.#window;
+  }
+
+  // Life
+
+  /** A session needs the partition. Loads its state, or checks that nobody has altered it while there was no session. */
+  open(): void {
+    // With locks, the next write shows whether the state was altered. A failed load would cost them.
+    const mustCheck = this.#isInDoubt && this.#window.count(({ deliveryState }) => deliveryState === ACQUIRED) === 0;
+    this.#isInDoubt = false;
+    if (this.#isWanted && !mustCheck) return;
+    this.#isWanted = true;
+    if (this.#isLoading) return;
+    this.#isLoading = true;
+    this.#load().then(
+      () => {
+        this.#isLoading = false;
+        this.followLog();
+        this.#changed();
+      },
+      (thrown) => this.#loadFailed(toKafkaError(thrown)),
+    );
+  }
+
+  /** The next `open` checks the stored state again. */
+  doubt(): void {
+    this.#isInDoubt = true;
+  }
+
+  /** The group has no session here any more. Closes as soon as all writes and delays are over. */
+  abandon(): void {
+    this.#isWanted = false;
+    this.#changed();
+  }
+
+  /** Forgets all locks. Waiting fetches are answered with `failure`. */
+  close(failure: KafkaError): void {
+    if (this.#failure !== undefined) return;
+    this.#failure = failure;
+    this.#timer?.cancel();
+    this.#archiving?.abort(failure);
+    this.#onClosed();
+    this.#wake();
+  }
+
+  async #load(): Promise<void> {
+    const { persister, clock, stats } = this.#ports;
+    const startedMs = clock.monotonic();
+    const { stateEpoch, startOffset, stateBatches } = await persister.read(this.#key, this.#leaderEpoch);
+    const isNew = startOffset === UNINITIALIZED;
+    if (this.#failure !== undefined || (stateEpoch === this.#stateEpoch && !isNew)) return;
+    const first = isNew ? await firstOffsetOf(this.partition, this.group.settings(), clock.now()) : startOffset;
+    if (this.#failure !== undefined) return;
+    this.#window = new Window(first, stateBatches);
+    this.#stateEpoch = stateEpoch;
+    this.#storedStartOffset = startOffset;
+    // Otherwise the next leader would choose `latest` again, and skip the records that have arrived since.
+    if (isNew) await this.#write([]);
+    stats.loads++;
+    stats.loadMs += clock.monotonic() - startedMs;
+  }
+
+  #loadFailed(cause: KafkaError): void {
+    const message = `share group ${this.group.id} cannot read ${this.partition.name}: ${cause.message}`;
+    if (this.#failure === undefined) this.#ports.warn(`load ${cause.error}`, message);
+    // Clients repeat a fetch after this error. With those of coordinators, the Java client would throw.
+    this.close(new KafkaError(FENCING[cause.error] ?? 'NOT_LEADER_OR_FOLLOWER', message, { cause }));
+  }
+
+  /** Follows the partition's leadership and log start. */
+  followLog(): void {
+    if (this.#failure !== undefined) return;
+    const { partition } = this;
+    try {
+      // Locks outlast a new epoch, unless another broker may have led in between.
+      partition.checkLeader(-1);
+      if (partition.leaderEpoch > this.#leaderEpoch + 1) {
+        throw new KafkaError('NOT_LEADER_OR_FOLLOWER', `${partition.name} may have had another leader`);
+      }
+    } catch (thrown) {
+      this.close(toKafkaError(thrown));
+      return;
+    }
+    this.#leaderEpoch = partition.leaderEpoch;
+    if (this.#isLoading || partition.log.logStartOffset <= this.#window.startOffset) return;
+    this.#window.moveStart(partition.log.logStartOffset);
+    this.#writeLater([]);
+    this.#changed();
+  }
+
+  /** Called for every change of the partition, such as an append. */
+  partitionChanged(): void {
+    this.followLog();
+    this.#wake();
+  }
+
+  // Fetching
+
+  /** What to read for up to `maxRecords` records; undefined if there is nothing to acquire now. */
+  nextRead(maxRecords: number): NextRead | undefined {
+    if (this.#failure !== undefined || this.isBusy) return undefined;
+    return this.#planner.next(this.#window, this.partition, this.group.settings(), maxRecords);
+  }
+
+  /** Keeps other fetches from reading the same records, until the returned function is called. */
+  reserve(): () => void {
+    this.#isReading = true;
+    return () => {
+      this.#isReading = false;
+      this.#wake();
+    };
+  }
+
+  /** Locks records of a read that `nextRead` has proposed. Undefined if the state was replaced in the meantime. */
+  acquire(demand: Demand, { fetchOffset }: NextRead, { data, recordsBytes }: PartitionRead): Acquisition | undefined {
+    const window = this.#window;
+    if (this.#failure !== undefined || this.#isLoading || fetchOffset > window.endOffset) return undefined;
+    const found = foundBatches(data);
+    if (found.length === 0) return undefined;
+    this.#planner.learn(found, recordsBytes);
+    const settings = this.group.settings();
+    const dueMs = this.#ports.clock.monotonic() + settings.lockDurationMs;
+    const acquisition = acquire(window, { fetchOffset, found }, demand, settings, dueMs);
+    // The group's lag is computed from what is stored.
+    if (acquisition.archived.length > 0) this.#writeLater(acquisition.archived);
+    this.#setTimer();
+    return acquisition;
+  }
+
+  // The ends of deliveries
+
+  /**
+   * Applies all acknowledgements or none. Resolves when they are stored. Offsets before the window are ignored.
+   * @throws INVALID_RECORD_STATE if the member does not hold a record, INVALID_REQUEST, NOT_LEADER_OR_FOLLOWER, and
+   * COORDINATOR_NOT_AVAILABLE, after which the member still holds the records
+   */
+  async acknowledge(memberId: string, acknowledgements: readonly Acknowledgement[]): Promise<void> {
+    if (this.#failure !== undefined) throw this.#failure;
+    const window = this.#window;
+    const { startOffset } = window;
+    const ending = this.#begin(memberId, acknowledgements).filter(({ nextState }) => nextState !== undefined);
+    // An ignored acknowledgement is a promise as well: the record must not come again.
+    const reliesOnStart = acknowledgements[0]!.firstOffset < startOffset && this.#storedStartOffset < startOffset;
+    try {
+      if (ending.length > 0 || reliesOnStart) await this.#write(ending);
+      const delayed = this.#delays();
+      window.change(ending, (run) => delayed(inState(run, run.nextState!)));
+      for (const each of acknowledgements) this.#ports.stats.acknowledged[each.type]! += sizeOf(each);
+    } catch (error) {
+      window.change(ending, (run) => ({ ...run, nextState: undefined, isRejected: false }));
+      throw error;
+    } finally {
+      this.#changed();
+    }
+  }
+
+  /** Renews locks, and marks the other records with their next state. */
+  #begin(memberId: string, acknowledgements: readonly Acknowledgement[]): Run[] {
+    const { lockDurationMs, mayRenew } = this.group.settings();
+    const { lastOffset } = acknowledgements.at(-1)!;
+    if (lastOffset >= this.#window.endOffset) {
+      const error = this.#window.size === 0 ? 'INVALID_RECORD_STATE' : 'INVALID_REQUEST';
+      throw new KafkaError(error, `offset ${lastOffset} was not delivered by this leader of ${this.partition.name}`);
+    }
+    const dueMs = this.#ports.clock.monotonic() + lockDurationMs;
+    return this.#window.change(acknowledgements, (run, { type }) => {
+      if (run.memberId !== memberId || run.nextState !== undefined) {
+        const why = 'its lock has expired, or it was acknowledged before';
+        throw new KafkaError('INVALID_RECORD_STATE', `this member does not hold offset ${run.firstOffset}: ${why}`);
+      }
+      switch (type) {
+        case AcknowledgeType.ACCEPT:
+          return { ...run, nextState: ACKNOWLEDGED };
+        case AcknowledgeType.RELEASE:
+          return { ...run, nextState: this.#stateAfterFailure(run) };
+        case AcknowledgeType.REJECT:
+          return { ...run, nextState: this.#givenUpState(), isRejected: true };
+        case AcknowledgeType.GAP:
+          return { ...run, nextState: ARCHIVED };
+        default:
+          if (mayRenew) return { ...run, dueMs };
+          throw new KafkaError('INVALID_RECORD_STATE', 'Renewing acquisition locks is not enabled for the group.');
+      }
+    });
+  }
+
+  /**
+   * Frees the records of a member whose session has ended.
+   * @param hasFailed false if the member closed its session. Its records then come again without a delay.
+   */
+  release(memberId: string, hasFailed: boolean): void {
+    const delayed = this.#delays();
+    const released = this.#window.changeAll((run) => {
+      if (run.memberId !== memberId || run.nextState !== undefined) return run;
+      const freed = inState(run, this.#stateAfterFailure(run));
+      return hasFailed ? delayed(freed) : freed;
+    });
+    if (released.length === 0) return;
+    this.#writeLater(released);
+    this.#changed();
+  }
+
+  /** Ends the locks and delays that are due. */
+  expire(): void {
+    const nowMs = this.#ports.clock.monotonic();
+    const isDue = ({ dueMs, nextState }: Run): boolean => dueMs <= nowMs && nextState === undefined;
+    const delayed = this.#delays();
+    this.#window.changeAll((run) => (run.deliveryState === AVAILABLE && isDue(run) ? inState(run, AVAILABLE) : run));
+    const expired = this.#window.changeAll((run) =>
+      run.deliveryState === ACQUIRED && isDue(run) ? delayed(inState(run, this.#stateAfterFailure(run))) : run,
+    );
+    for (const run of expired) this.expiredLocks += sizeOf(run);
+    if (expired.length > 0) this.#writeLater(expired);
+    this.#changed();
+  }
+
+  #stateAfterFailure({ deliveryCount }: Run): number {
+    return deliveryCount < this.group.settings().deliveryCountLimit ? AVAILABLE : this.#givenUpState();
+  }
+
+  #givenUpState(): number {
+    return this.group.settings().deadLetters === undefined ? ARCHIVED : ARCHIVING;
+  }
+
+  /** A function that gives released records their delay. Records that are released together stay one run. */
+  #delays(): (run: Run) => Run {
+    const settings = this.group.settings();
+    if (settings.backoff === undefined) return (run) => run;
+    const [nowMs, chance] = [this.#ports.clock.monotonic(), this.#ports.random.float()];
+    return (run) => {
+      const delayMs = run.deliveryState === AVAILABLE ? redeliveryDelayMs(settings, run.deliveryCount, chance) : 0;
+      return delayMs > 0 ? { ...run, dueMs: nowMs + delayMs } : run;
+    };
+  }
+
+  /** Writes dead letters, and archives their records even if that fails, as Kafka does. */
+  async #archive(runs: readonly Run[], archiving: AbortController): Promise<void> {
+    const { group, partition } = this;
+    const window = this.#window;
+    this.#archiving = archiving;
+    try {
+      await this.#ports.writeDeadLetters({ group, partition, runs, signal: archiving.signal });
+    } catch (thrown) {
+      if (this.#failure !== undefined) return;
+      const records = `records of ${partition.name} from offset ${runs[0]!.firstOffset} on`;
+      const message = `share group ${group.id} archives ${records} without dead letters: ${toKafkaError(thrown).message}`;
+      this.#ports.warn('dead letters', message);
+    }
+    this.#archiving = undefined;
+    if (window === this.#window) this.#writeLater(window.change(runs, (run) => inState(run, ARCHIVED)));
+    this.#changed();
+  }
+
+  // Storing
+
+  async #write(runs: readonly Run[]): Promise<void> {
+    if (this.#failure !== undefined) throw this.#failure;
+    const window = this.#window;
+    const { startOffset } = window;
+    this.#writes++;
+    try {
+      await this.#ports.persister.write(this.#key, {
+        stateEpoch: this.#stateEpoch!,
+        leaderEpoch: this.#leaderEpoch,
+        startOffset,
+        deliveryCompleteCount: window.count(({ nextState, deliveryState }) => isComplete(nextState ?? deliveryState)),
+        stateBatches: runs.map(({ firstOffset, lastOffset, nextState, deliveryState, deliveryCount }) => ({
+          firstOffset,
+          lastOffset,
+          deliveryState: nextState ?? deliveryState,
+          deliveryCount,
+        })),
+      });
+      if (window === this.#window) this.#storedStartOffset = Math.max(this.#storedStartOffset, startOffset);
+    } catch (thrown) {
+      const cause = toKafkaError(thrown);
+      const message = `the state of ${this.partition.name} in share group ${this.group.id} was not stored: ${cause.message}`;
+      const error = new KafkaError(FENCING[cause.error] ?? cause.error, message, { cause });
+      if (cause.error in FENCING && window === this.#window) this.close(error);
+      throw error;
+    } finally {
+      this.#writes--;
+    }
+  }
+
+  /** For changes that nobody waits for. If one is lost, a later leader delivers its records once more. */
+  #writeLater(runs: readonly Run[]): void {
+    this.#write(runs)
+      .catch(({ message }: KafkaError) => {
+        if (this.#failure === undefined) this.#ports.warn('write', message);
+      })
+      .then(() => this.#closeIfIdle());
+  }
+
+  // Consequences of changes
+
+  #changed(): void {
+    if (this.#failure !== undefined) return;
+    this.#setTimer();
+    if (this.#archiving === undefined && !this.#isLoading) {
+      const dead = this.#window.runs.filter(({ deliveryState }) => deliveryState === ARCHIVING);
+      if (dead.length > 0) void this.#archive(dead, new AbortController());
+    }
+    this.#wake();
+    this.#closeIfIdle();
+  }
+
+  #closeIfIdle(): void {
+    if (this.#isWanted || this.#writes > 0 || this.#archiving !== undefined || this.#window.nextDueMs < NEVER) return;
+    this.close(new KafkaError('NOT_LEADER_OR_FOLLOWER', `share group ${this.group.id} has no session on this broker`));
+  }
+
+  /** One timer serves all locks and delays. It stays when its lock ends, because most locks do so long before. */
+  #setTimer(): void {
+    const { nextDueMs } = this.#window;
+    if (nextDueMs >= this.#timerMs) return;
+    const { clock } = this.#ports;
+    this.#timer?.cancel();
+    this.#timerMs = nextDueMs;
+    this.#timer = clock.after(Math.ceil(nextDueMs - clock.monotonic()), () => {
+      this.#timerMs = NEVER;
+      this.expire();
+    });
+  }
+
+  /** The one place where waiting fetches learn of appends, releases and expired locks. They may cause further calls. */
+  #wake(): void {
+    if (this.#wakeUps++ > 0) return;
+    for (let served = 0; served < this.#wakeUps; ) {
+      served = this.#wakeUps;
+      this.#ports.parked.checkAndComplete(this.waitKey);
+    }
+    this.#wakeUps = 0;
+  }
+}

@@ -1,0 +1,126 @@
+/** The share partitions and share sessions of a broker. Kafka's `SharePartitionManager`. */
+import { KafkaError } from '../../../protocol/errors.ts';
+import type { Settings } from '../config/settings.ts';
+import { type ShareGroupSettings, shareGroupSettings } from '../config/share-group-config.ts';
+import { SHARE_VERSION } from '../metadata/features.ts';
+import { ConfigResource, type MetadataImage } from '../metadata/image/image.ts';
+import type { Partition } from '../replication/partition.ts';
+import { SharePartition } from './share-partition.ts';
+import type { ShareGroup, SharePorts } from './share-ports.ts';
+import { type ShareMember, ShareSessions } from './share-sessions.ts';
+
+const FIRST_VERSION_WITH_DEAD_LETTERS = 2;
+
+export interface SharePartitionsOptions {
+  readonly ports: SharePorts;
+  readonly image: () => MetadataImage;
+  /** The broker's current ones. They change only with the image. */
+  readonly settings: () => Settings;
+  readonly maxSessions: number;
+}
+
+export interface ServedGroup extends ShareGroup {
+  readonly partitions: Map<Partition, SharePartition>;
+}
+
+export class SharePartitions {
+  readonly ports: SharePorts;
+  readonly sessions: ShareSessions;
+  readonly #options: SharePartitionsOptions;
+  readonly #groups = new Map<string, ServedGroup>();
+  readonly #byPartition = new Map<Partition, Set<SharePartition>>();
+  #stopped: KafkaError | undefined;
+
+  constructor(options: SharePartitionsOptions) {
+    this.#options = options;
+    this.ports = options.ports;
+    const onEnd = (member: ShareMember, isOrderly: boolean): void => this.#sessionEnded(member, isOrderly);
+    const onOpen = (member: ShareMember): void => this.#sessionOpened(member);
+    this.sessions = new ShareSessions({ maxSessions: options.maxSessions, onOpen, onEnd });
+  }
+
+  /** Those with share partitions on this broker. */
+  get groups(): Iterable<ServedGroup> {
+    return this.#groups.values();
+  }
+
+  settingsOf(groupId: string): ShareGroupSettings {
+    return this.#groups.get(groupId)?.settings() ?? this.#settingsIn(this.#options.image(), groupId);
+  }
+
+  /** Undefined unless a session has fetched from it. */
+  find(groupId: string, partition: Partition): SharePartition | undefined {
+    return this.#groups.get(groupId)?.partitions.get(partition);
+  }
+
+  /**
+   * The share partition for a fetch of an open session. Its state may still be loading.
+   * @throws NOT_LEADER_OR_FOLLOWER, UNKNOWN_TOPIC_OR_PARTITION, KAFKA_STORAGE_ERROR
+   */
+  open(groupId: string, partition: Partition): SharePartition {
+    if (this.#stopped !== undefined) throw this.#stopped;
+    partition.checkLeader(-1);
+    const share = this.find(groupId, partition) ?? this.#create(groupId, partition);
+    share.open();
+    return share;
+  }
+
+  /** Call it for every change of a partition. */
+  partitionChanged(partition: Partition): void {
+    const shares = this.#byPartition.get(partition);
+    if (shares !== undefined) for (const share of shares) share.partitionChanged();
+  }
+
+  /** Ends all timers and dead letters. The next leaders continue with the stored state. */
+  stop(): void {
+    this.#stopped = new KafkaError('NOT_LEADER_OR_FOLLOWER', 'this broker is stopping');
+    for (const shares of this.#byPartition.values()) for (const share of shares) share.close(this.#stopped);
+  }
+
+  #create(groupId: string, partition: Partition): SharePartition {
+    const group = this.#groups.get(groupId) ?? this.#newGroup(groupId);
+    const shares = this.#byPartition.get(partition) ?? new Set();
+    const share = new SharePartition(group, partition, this.ports, () => {
+      group.partitions.delete(partition);
+      if (group.partitions.size === 0) this.#groups.delete(groupId);
+      shares.delete(share);
+      if (shares.size === 0) this.#byPartition.delete(partition);
+    });
+    group.partitions.set(partition, share);
+    this.#groups.set(groupId, group);
+    this.#byPartition.set(partition, shares.add(share));
+    return share;
+  }
+
+  #newGroup(id: string): ServedGroup {
+    let known: { readonly image: MetadataImage; readonly settings: ShareGroupSettings } | undefined;
+    return {
+      id,
+      partitions: new Map(),
+      deadLetters: { records: 0, requests: 0, failedRequests: 0 },
+      settings: () => {
+        const image = this.#options.image();
+        if (known?.image !== image) known = { image, settings: this.#settingsIn(image, id) };
+        return known.settings;
+      },
+    };
+  }
+
+  #settingsIn(image: MetadataImage, groupId: string): ShareGroupSettings {
+    const hasDeadLetters = (image.features.get(SHARE_VERSION) ?? 0) >= FIRST_VERSION_WITH_DEAD_LETTERS;
+    return shareGroupSettings(this.#options.settings(), image.configs(ConfigResource.GROUP, groupId), hasDeadLetters);
+  }
+
+  /** The session of a silent member outlasts its membership. So the group may have been empty, and its offsets altered. */
+  #sessionOpened({ groupId }: ShareMember): void {
+    for (const share of this.#groups.get(groupId)?.partitions.values() ?? []) share.doubt();
+  }
+
+  #sessionEnded({ groupId, memberId }: ShareMember, isOrderly: boolean): void {
+    if (!isOrderly) this.ports.stats.evictions++;
+    const shares = [...(this.#groups.get(groupId)?.partitions.values() ?? [])];
+    for (const share of shares) share.release(memberId, !isOrderly);
+    // Administrators may alter the offsets of a group without members, so its state must be read again.
+    if (!this.sessions.hasGroup(groupId)) for (const share of shares) share.abandon();
+  }
+}

@@ -1,0 +1,47 @@
+/**
+ * Deletes the remote segments of topics that were deleted or are no longer tiered. Their leaders are gone, so this is the
+ * task of the broker that leads their partition of `__remote_log_metadata`.
+ */
+
+import { sleep } from '../../common/platform/clock.ts';
+import { ConfigResource, type MetadataImage } from '../metadata/image/image.ts';
+import type { RemoteSegment, TopicIdPartition } from './metadata/records.ts';
+import type { TierPorts } from './ports.ts';
+
+export interface LeftoversPorts extends Pick<TierPorts, 'clock' | 'config' | 'metadata' | 'deletion'> {
+  readonly image: () => MetadataImage;
+  /** Resolves when the image has everything that the active controller had committed at the call. */
+  readonly catchUpWithController: () => Promise<void>;
+}
+
+export async function deleteLeftovers(ports: LeftoversPorts, signal: AbortSignal): Promise<void> {
+  const { clock, config, metadata, deletion, image } = ports;
+  const segments: RemoteSegment[] = (await metadata.catchUpWithOwn())
+    .filter((partition) => isLeftOver(partition, image()))
+    .flatMap((partition) => metadata.segmentsOf(partition))
+    .filter((segment) => !deletion.isWaiting(segment));
+  if (segments.length === 0) return;
+  // To a broker whose metadata is behind, a new topic looks deleted. So it asks the controller, after the time in which
+  // a controller notices that it was replaced.
+  await sleep(clock, 2 * config().controllerQuorumFetchTimeoutMs, signal);
+  await ports.catchUpWithController();
+  const results = await Promise.allSettled(
+    Array.from({ length: AT_A_TIME }, async () => {
+      for (let next = segments.shift(); next !== undefined; next = segments.shift()) {
+        if (isLeftOver(next, image())) await deletion.delete(next, signal);
+      }
+    }),
+  );
+  for (const result of results) if (result.status === 'rejected') throw result.reason;
+}
+
+/** Leaves most slots to the retention of living topics. */
+const AT_A_TIME = 4;
+
+function isLeftOver({ topicId }: TopicIdPartition, image: MetadataImage): boolean {
+  const topic = image.topicsById.get(topicId);
+  if (topic === undefined) return true;
+  const configs = image.configs(ConfigResource.TOPIC, topic.name);
+  const isSet = (key: string): boolean => configs.get(key)?.trim().toLowerCase() === 'true';
+  return !isSet('remote.storage.enable') && isSet('remote.log.delete.on.disable');
+}

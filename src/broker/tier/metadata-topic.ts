@@ -1,0 +1,240 @@
+/**
+ * Writes and reads `__remote_log_metadata`. A partition of it is read when somebody asks, up to its end at that moment.
+ * The state changes only by records that were read, so all brokers see the same steps in the same order.
+ */
+import { ErrorCode, errorName, KafkaError } from '../../../protocol/errors.ts';
+import { batches, records } from '../../../protocol/records/batch.ts';
+import { buildBatch } from '../../../protocol/records/builder.ts';
+import { produceRequest, produceResponse } from '../../../protocol/schema/00-produce.ts';
+import { fetchRequest, fetchResponse } from '../../../protocol/schema/01-fetch.ts';
+import { listOffsetsRequest, listOffsetsResponse } from '../../../protocol/schema/02-list-offsets.ts';
+import type { Decoded, Encodable, Message } from '../../../protocol/schema/table.ts';
+import type { Clock } from '../../common/platform/clock.ts';
+import type { Logger } from '../../common/platform/logging/logger.ts';
+import { REMOTE_METADATA_TOPIC } from '../config/system-topics.ts';
+import { type MetadataImage, NO_LEADER, type TopicImage } from '../metadata/image/image.ts';
+import {
+  decodeRemoteRecord,
+  encodeRemoteRecord,
+  metadataPartition,
+  type RemoteRecord,
+  type RemoteSegment,
+  type SegmentState,
+  type TopicIdPartition,
+} from './metadata/records.ts';
+import { RemoteMetadata } from './metadata/remote-metadata.ts';
+import type { RemoteSegments } from './metadata/remote-segments.ts';
+
+export interface MetadataTopicPorts {
+  readonly nodeId: number;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly image: () => MetadataImage;
+  /** Resolves when the image has the topic. */
+  readonly createTopic: () => Promise<void>;
+  /** Sends a request to a broker, which may be this one. Requests with the same `connection` are answered in order. */
+  readonly send: <Req extends Message, Res extends Message>(
+    brokerId: number,
+    api: readonly [Req, Res],
+    body: Encodable<Req>,
+    connection: string,
+  ) => Promise<Decoded<Res>>;
+}
+
+const PRODUCE = [produceRequest, produceResponse] as const;
+const FETCH = [fetchRequest, fetchResponse] as const;
+const LIST_OFFSETS = [listOffsetsRequest, listOffsetsResponse] as const;
+const LATEST = -1n;
+const EARLIEST = -2n;
+/** Below the time-out of requests between brokers. */
+const PRODUCE_TIMEOUT_MS = 25_000;
+/** The records of one fetch are applied in one turn of the event loop. */
+const FETCH_BYTES = 64 * 1024;
+const READING = 'remote metadata reader';
+
+/** A partition of the topic that this broker reads. */
+interface Followed {
+  topicId: string;
+  nextOffset: number;
+  isLoaded: boolean;
+  running: Promise<void>;
+  /** The read that begins after the running one. All callers since share it. */
+  next: Promise<void> | undefined;
+}
+
+export class MetadataTopic {
+  readonly #ports: MetadataTopicPorts;
+  readonly #state = new RemoteMetadata();
+  readonly #sorted = new WeakMap<RemoteSegments, readonly RemoteSegment[]>();
+  readonly #followed = new Map<number, Followed>();
+
+  constructor(ports: MetadataTopicPorts) {
+    this.#ports = ports;
+  }
+
+  /** A partition's segments in all states, by start offset. The array stays the same until one of them changes. */
+  segmentsOf(partition: TopicIdPartition): readonly RemoteSegment[] {
+    const segments = this.#state.of(partition);
+    if (segments === undefined) return NO_SEGMENTS;
+    const sorted = this.#sorted.get(segments) ?? segments.all();
+    this.#sorted.set(segments, sorted);
+    return sorted;
+  }
+
+  /** The current form of a segment. Undefined before its copy has started, and after its deletion. */
+  find(segment: RemoteSegment): RemoteSegment | undefined {
+    return this.#state.of(segment)?.get(segment.id);
+  }
+
+  /** Whether the records about a partition were read to their end since the start. */
+  isLoaded(partition: TopicIdPartition): boolean {
+    return this.#topic !== undefined && this.#followed.get(this.#indexOf(partition))?.isLoaded === true;
+  }
+
+  /** Reads all records about a partition that were committed before the call. Creates the topic if it is missing. */
+  async catchUp(partition: TopicIdPartition): Promise<void> {
+    if (this.#topic === undefined) await this.#ports.createTopic();
+    await this.#catchUp(this.#indexOf(partition));
+  }
+
+  /**
+   * Reads the partitions of the topic that this broker leads or has read before. Returns the tiered partitions whose
+   * records are in the ones that it leads. A partition that cannot be read now is left out.
+   */
+  async catchUpWithOwn(): Promise<TopicIdPartition[]> {
+    const own = new Set<number>();
+    for (const { partition, leader } of this.#topic?.partitions.values() ?? []) {
+      const isOwn = leader === this.#ports.nodeId;
+      if (!isOwn && !this.#followed.has(partition)) continue;
+      const read = this.#catchUp(partition).then(() => isOwn && own.add(partition));
+      const failed = (err: unknown): void => this.#ports.logger.debug({ err }, 'reading remote metadata failed');
+      await read.catch(failed);
+    }
+    const known = Array.from(this.#state.partitions(), ({ partition }) => partition);
+    for (const partition of known) if (this.segmentsOf(partition).length === 0) this.#state.forget(partition);
+    return this.#topic === undefined ? [] : known.filter((partition) => own.has(this.#indexOf(partition)));
+  }
+
+  /**
+   * Records a step of a segment, and reads it back. Another broker's step may have come first, so check `find` afterwards.
+   * After a rejection the step may be recorded nevertheless.
+   */
+  async record(segment: RemoteSegment, state: SegmentState): Promise<void> {
+    const { nodeId: brokerId, clock, send } = this.#ports;
+    const timestamp = clock.now();
+    const value = { ...segment, state, brokerId, eventTimestampMs: timestamp };
+    const record: RemoteRecord = { type: state === 'copyStarted' ? 'segment' : 'update', value };
+    const index = this.#indexOf(segment);
+    const { topicId, leader } = this.#leaderOf(index);
+    const batch = buildBatch([{ key: null, value: encodeRemoteRecord(record), timestamp }]);
+    const topicData = [{ name: REMOTE_METADATA_TOPIC, topicId, partitionData: [{ index, records: batch }] }];
+    const request = { acks: -1, timeoutMs: PRODUCE_TIMEOUT_MS, topicData };
+    const { responses } = await send(leader, PRODUCE, request, 'remote metadata writer');
+    check(responses[0]?.partitionResponses[0]?.errorCode, index);
+    await this.#catchUp(index);
+  }
+
+  get #topic(): TopicImage | undefined {
+    return this.#ports.image().topicsByName.get(REMOTE_METADATA_TOPIC);
+  }
+
+  #requireTopic(): TopicImage {
+    const topic = this.#topic;
+    if (topic !== undefined) return topic;
+    throw new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `there is no topic ${REMOTE_METADATA_TOPIC} yet`);
+  }
+
+  #indexOf(partition: TopicIdPartition): number {
+    return metadataPartition(partition, this.#requireTopic().partitions.size);
+  }
+
+  #leaderOf(index: number): { readonly topicId: string; readonly leader: number; readonly leaderEpoch: number } {
+    const { id: topicId, partitions } = this.#requireTopic();
+    const { leader = NO_LEADER, leaderEpoch = -1 } = partitions.get(index) ?? {};
+    if (leader === NO_LEADER) check(ErrorCode.LEADER_NOT_AVAILABLE, index);
+    return { topicId, leader, leaderEpoch };
+  }
+
+  #catchUp(index: number): Promise<void> {
+    const followed = this.#followed.get(index) ?? {
+      topicId: this.#requireTopic().id,
+      nextOffset: 0,
+      isLoaded: false,
+      running: Promise.resolve(),
+      next: undefined,
+    };
+    this.#followed.set(index, followed);
+    followed.next ??= followed.running.then(() => {
+      followed.next = undefined;
+      const read = this.#read(index, followed);
+      // The callers handle the failure.
+      followed.running = read.catch(() => {});
+      return read;
+    });
+    return followed.next;
+  }
+
+  async #read(index: number, followed: Followed): Promise<void> {
+    const { topicId, leader, leaderEpoch } = this.#leaderOf(index);
+    if (topicId !== followed.topicId) Object.assign(followed, { topicId, nextOffset: 0 });
+    // A fetch would not do: a new leader's high watermark can be behind, and only ListOffsets waits for it.
+    const endOffset = await this.#offsetAt(index, LATEST);
+    // After an unclean election.
+    followed.nextOffset = Math.min(followed.nextOffset, endOffset);
+    while (followed.nextOffset < endOffset) {
+      const fetchOffset = followed.nextOffset;
+      const wanted = { partition: index, currentLeaderEpoch: leaderEpoch, fetchOffset, partitionMaxBytes: FETCH_BYTES };
+      const topics = [{ topic: REMOTE_METADATA_TOPIC, topicId, partitions: [wanted] }];
+      const request = { maxWaitMs: 0, minBytes: 0, maxBytes: FETCH_BYTES, topics };
+      const answer = (await this.#ports.send(leader, FETCH, request, READING)).responses[0]?.partitions[0];
+      if (answer?.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) {
+        followed.nextOffset = await this.#offsetAt(index, EARLIEST);
+      } else {
+        check(answer?.errorCode, index);
+        if (answer?.records) this.#apply(answer.records, followed);
+      }
+      if (followed.nextOffset <= fetchOffset) check(ErrorCode.OFFSET_NOT_AVAILABLE, index);
+    }
+    followed.isLoaded = true;
+  }
+
+  async #offsetAt(index: number, timestamp: bigint): Promise<number> {
+    const { leader, leaderEpoch } = this.#leaderOf(index);
+    const partitions = [{ partitionIndex: index, currentLeaderEpoch: leaderEpoch, timestamp }];
+    const request = { replicaId: -1, topics: [{ name: REMOTE_METADATA_TOPIC, partitions }] };
+    const answer = (await this.#ports.send(leader, LIST_OFFSETS, request, READING)).topics[0]?.partitions[0];
+    check(answer?.errorCode, index);
+    return answer!.offset;
+  }
+
+  #apply(bytes: Buffer, followed: Followed): void {
+    for (const batch of batches(bytes)) {
+      for (const { offset, value } of batch.isControl ? [] : records(batch)) {
+        if (offset >= followed.nextOffset && value !== null) this.#applyRecord(value, offset);
+      }
+      followed.nextOffset = batch.nextOffset;
+    }
+  }
+
+  /** A record of another program must not stop the tiering of all partitions that share its partition. */
+  #applyRecord(value: Buffer, offset: number): void {
+    let record: RemoteRecord;
+    try {
+      record = decodeRemoteRecord(value);
+    } catch (err) {
+      this.#ports.logger.error({ err, offset }, `a record of ${REMOTE_METADATA_TOPIC} cannot be read, and is ignored`);
+      return;
+    }
+    const before = this.#state.of(record.value);
+    if (this.#state.apply(record) && before !== undefined) this.#sorted.delete(before);
+  }
+}
+
+const NO_SEGMENTS: readonly RemoteSegment[] = [];
+
+/** Does not pass the code on. A follower would take FENCED_LEADER_EPOCH for that of its own partition, and stop fetching. */
+function check(errorCode: number | undefined, index: number): void {
+  if (errorCode === ErrorCode.NONE) return;
+  const error = errorName(errorCode ?? ErrorCode.UNKNOWN_SERVER_ERROR);
+  throw new KafkaError('REPLICA_NOT_AVAILABLE', `${REMOTE_METADATA_TOPIC}-${index} is not available: ${error}`);
+}

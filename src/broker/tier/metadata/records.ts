@@ -1,0 +1,157 @@
+/**
+ * The records of `__remote_log_metadata`, which say what is in remote storage. They have no key. A value has the same frame
+ * as a record of the metadata log.
+ */
+
+import { remoteLogSegmentMetadataRecord } from '../../../../protocol/schema/records/remote-log-segment-metadata-record.ts';
+import { remoteLogSegmentMetadataUpdateRecord } from '../../../../protocol/schema/records/remote-log-segment-metadata-update-record.ts';
+import { remotePartitionDeleteMetadataRecord } from '../../../../protocol/schema/records/remote-partition-delete-metadata-record.ts';
+import type { Decoded } from '../../../../protocol/schema/table.ts';
+import { DecodeError } from '../../../../protocol/wire/decode-error.ts';
+import { murmur2 } from '../../../common/collections/java-hash.ts';
+import { REMOTE_METADATA_TOPIC } from '../../config/system-topics.ts';
+import { openFrame, writeFrame } from '../../metadata/image/record-frame.ts';
+
+/** The position of a state is its number in records. */
+const SEGMENT_STATES = ['copyStarted', 'copyFinished', 'deleteStarted', 'deleteFinished'] as const;
+const DELETION_STATES = ['marked', 'started', 'finished'] as const;
+
+export type SegmentState = (typeof SEGMENT_STATES)[number];
+
+export interface TopicIdPartition {
+  readonly topic: string;
+  readonly topicId: string;
+  readonly partition: number;
+}
+
+/** Each attempt to upload a segment has a new `id`, a uuid. */
+export interface SegmentId extends TopicIdPartition {
+  readonly id: string;
+}
+
+/** Who wrote a record, and when. */
+interface Event {
+  readonly brokerId: number;
+  readonly eventTimestampMs: number;
+}
+
+export interface SegmentUpdate extends SegmentId, Event {
+  /** What Kafka's storage plugin wants to remember about the segment. */
+  readonly customMetadata: Buffer | null;
+  readonly state: SegmentState;
+}
+
+export interface RemoteSegment extends SegmentUpdate {
+  readonly startOffset: number;
+  /** Inclusive. */
+  readonly endOffset: number;
+  readonly maxTimestampMs: number;
+  readonly sizeBytes: number;
+  /** The first offset of each leader epoch within this segment, ascending. */
+  readonly leaderEpochs: readonly { readonly leaderEpoch: number; readonly offset: number }[];
+  /** True if no transaction was aborted in this segment. False can also mean that this is unknown. */
+  readonly txnIndexEmpty: boolean;
+}
+
+export interface PartitionDeletion extends TopicIdPartition, Event {
+  readonly state: (typeof DELETION_STATES)[number];
+}
+
+export type RemoteRecord =
+  | { readonly type: 'segment'; readonly value: RemoteSegment }
+  | { readonly type: 'update'; readonly value: SegmentUpdate }
+  | { readonly type: 'partitionDeletion'; readonly value: PartitionDeletion };
+
+/** The value of the record in the topic. */
+export function encodeRemoteRecord({ type, value }: RemoteRecord): Buffer {
+  const { brokerId, eventTimestampMs } = value;
+  const topicIdPartition = { name: value.topic, id: value.topicId, partition: value.partition };
+  if (type === 'partitionDeletion') {
+    return writeFrame(remotePartitionDeleteMetadataRecord, 0, {
+      topicIdPartition,
+      brokerId,
+      eventTimestampMs,
+      remotePartitionDeleteState: DELETION_STATES.indexOf(value.state),
+    });
+  }
+  const update = {
+    remoteLogSegmentId: { topicIdPartition, id: value.id },
+    brokerId,
+    eventTimestampMs,
+    customMetadata: value.customMetadata,
+    remoteLogSegmentState: SEGMENT_STATES.indexOf(value.state),
+  };
+  if (type === 'update') return writeFrame(remoteLogSegmentMetadataUpdateRecord, 0, update);
+  return writeFrame(remoteLogSegmentMetadataRecord, 0, {
+    ...update,
+    startOffset: value.startOffset,
+    endOffset: value.endOffset,
+    maxTimestampMs: value.maxTimestampMs,
+    segmentLeaderEpochs: value.leaderEpochs,
+    segmentSizeInBytes: value.sizeBytes,
+    txnIndexEmpty: value.txnIndexEmpty,
+  });
+}
+
+/** The result does not refer to `bytes`. Throws `DecodeError`, also for snapshots (type 3), which Kafka never writes to the topic. */
+export function decodeRemoteRecord(bytes: Buffer): RemoteRecord {
+  const frame = openFrame(bytes);
+  switch (frame.apiKey) {
+    case remoteLogSegmentMetadataRecord.apiKey: {
+      const found = frame.decode(remoteLogSegmentMetadataRecord);
+      const value = {
+        ...updateOf(found),
+        startOffset: found.startOffset,
+        endOffset: found.endOffset,
+        maxTimestampMs: found.maxTimestampMs,
+        sizeBytes: found.segmentSizeInBytes,
+        leaderEpochs: found.segmentLeaderEpochs
+          .map(({ leaderEpoch, offset }) => ({ leaderEpoch, offset }))
+          .sort((a, b) => a.leaderEpoch - b.leaderEpoch),
+        txnIndexEmpty: found.txnIndexEmpty,
+      };
+      return { type: 'segment', value };
+    }
+    case remoteLogSegmentMetadataUpdateRecord.apiKey:
+      return { type: 'update', value: updateOf(frame.decode(remoteLogSegmentMetadataUpdateRecord)) };
+    case remotePartitionDeleteMetadataRecord.apiKey: {
+      const found = frame.decode(remotePartitionDeleteMetadataRecord);
+      const { name: topic, id: topicId, partition } = found.topicIdPartition;
+      const { brokerId, eventTimestampMs } = found;
+      const state = stateAt(DELETION_STATES, found.remotePartitionDeleteState);
+      return { type: 'partitionDeletion', value: { topic, topicId, partition, brokerId, eventTimestampMs, state } };
+    }
+    default:
+      throw new DecodeError(`${REMOTE_METADATA_TOPIC} has no records of type ${frame.apiKey}`);
+  }
+}
+
+function updateOf(found: Decoded<typeof remoteLogSegmentMetadataUpdateRecord>): SegmentUpdate {
+  const { topicIdPartition, id } = found.remoteLogSegmentId;
+  return {
+    topic: topicIdPartition.name,
+    topicId: topicIdPartition.id,
+    partition: topicIdPartition.partition,
+    id,
+    brokerId: found.brokerId,
+    eventTimestampMs: found.eventTimestampMs,
+    customMetadata: found.customMetadata === null ? null : Buffer.from(found.customMetadata),
+    state: stateAt(SEGMENT_STATES, found.remoteLogSegmentState),
+  };
+}
+
+function stateAt<State>(states: readonly State[], id: number): State {
+  const state = states[id];
+  if (state === undefined) throw new DecodeError(`a record of ${REMOTE_METADATA_TOPIC} has the unknown state ${id}`);
+  return state;
+}
+
+/** The partition of `__remote_log_metadata` that has the records of a partition (`RemoteLogMetadataTopicPartitioner`). */
+export function metadataPartition(of: Omit<TopicIdPartition, 'topic'>, partitionCount: number): number {
+  const id = Buffer.from(of.topicId, 'base64url');
+  // Java's `Objects.hash` of the id's low half, its high half and the partition. The hash of a long is the XOR of its halves.
+  const parts = [id.readInt32BE(8) ^ id.readInt32BE(12), id.readInt32BE(0) ^ id.readInt32BE(4), of.partition];
+  const key = Buffer.alloc(4);
+  key.writeInt32BE(parts.reduce((hash, part) => (Math.imul(hash, 31) + part) | 0, 1));
+  return (murmur2(key) & 0x7fffffff) % partitionCount;
+}

@@ -1,0 +1,137 @@
+/**
+ * The names of a segment's objects, and its manifest, as Aiven's plugin for Apache Kafka has them (`ObjectKeyFactory`,
+ * `SegmentManifestV1`; ADR 0060).
+ */
+import { decompress } from '../../../../protocol/records/compression.ts';
+import type { RemoteSegment, SegmentId, TopicIdPartition } from '../metadata/records.ts';
+import { type ByteRange, StoreError } from '../stores/store.ts';
+
+/** In the order of the object `.indexes`. */
+export const INDEX_TYPES = ['offset', 'timestamp', 'producerSnapshot', 'leaderEpoch', 'transaction'] as const;
+export type IndexType = (typeof INDEX_TYPES)[number];
+
+/** The bytes of Kafka's index files. `transaction` is null if no transaction was aborted. */
+export type SegmentIndexes = Readonly<Record<Exclude<IndexType, 'transaction'>, Buffer>> & {
+  readonly transaction: Buffer | null;
+};
+
+/** In the order of the upload. */
+export const SUFFIXES = ['log', 'indexes', 'rsm-manifest'] as const;
+
+export interface SegmentName extends SegmentId {
+  readonly startOffset: number;
+}
+
+export interface Manifest {
+  /** Where each index is in the object `.indexes`. */
+  readonly indexes: ReadonlyMap<IndexType, ByteRange>;
+  /** Set if the plugin has compressed the log, in chunks of `chunkBytes`. The last position is the end of the object. */
+  readonly compressed: { readonly chunkBytes: number; readonly positions: readonly number[] } | undefined;
+}
+
+/** The plugin reads and caches a log in chunks of this size. */
+const CHUNK_BYTES = 4 * 1024 ** 2;
+/** The plugin's limit for the list of chunk sizes. */
+const MOST_CHUNK_LIST_BYTES = 10 * 1024 ** 2;
+
+export function folderOf({ topic, topicId, partition }: TopicIdPartition): string {
+  return `${topic}-${topicId}/${partition}/`;
+}
+
+export function keyOf(segment: SegmentName, suffix: (typeof SUFFIXES)[number]): string {
+  return `${folderOf(segment)}${String(segment.startOffset).padStart(20, '0')}-${segment.id}.${suffix}`;
+}
+
+/** The segment that an object in a partition's folder belongs to. Undefined for other objects. */
+export function segmentOfKey({ topic, topicId, partition }: TopicIdPartition, key: string): SegmentName | undefined {
+  const [, offset, id] = /\/(\d{20})-([\w-]{22})\.(?:log|indexes|rsm-manifest)$/.exec(key) ?? [];
+  return id === undefined ? undefined : { topic, topicId, partition, id, startOffset: Number(offset) };
+}
+
+/** The manifest of a segment that is stored as it is. It repeats the segment's metadata, for the case that the topic is lost. */
+export function formatManifest(segment: RemoteSegment, sizeBytes: number, indexes: SegmentIndexes): Buffer {
+  let position = 0;
+  const segmentIndexes = INDEX_TYPES.map((type) => {
+    const size = indexes[type]?.length;
+    position += size ?? 0;
+    return [type, size === undefined ? null : { position: position - size, size }];
+  });
+  const { topic, topicId, partition, id } = segment;
+  const manifest = {
+    version: '1',
+    chunkIndex: {
+      type: 'fixed',
+      originalChunkSize: CHUNK_BYTES,
+      originalFileSize: sizeBytes,
+      transformedChunkSize: CHUNK_BYTES,
+      finalTransformedChunkSize: ((sizeBytes - 1) % CHUNK_BYTES) + 1,
+    },
+    segmentIndexes: Object.fromEntries(segmentIndexes),
+    compression: false,
+    remoteLogSegmentMetadata: {
+      remoteLogSegmentId: { topicIdPartition: { topicId, topicPartition: { topic, partition } }, id },
+      startOffset: segment.startOffset,
+      endOffset: segment.endOffset,
+      maxTimestampMs: segment.maxTimestampMs,
+      brokerId: segment.brokerId,
+      eventTimestampMs: segment.eventTimestampMs,
+      segmentLeaderEpochs: Object.fromEntries(segment.leaderEpochs.map((each) => [each.leaderEpoch, each.offset])),
+      txnIdxEmpty: segment.txnIndexEmpty,
+    },
+  };
+  return Buffer.from(JSON.stringify(manifest));
+}
+
+/** `where` names the object in messages. Throws a `StoreError` of the kind `invalid`. */
+export function parseManifest(bytes: Buffer, where: string): Manifest {
+  try {
+    const { version, chunkIndex, segmentIndexes, compression, encryption } = JSON.parse(bytes.toString());
+    if (version !== '1') throw new Error(`it has version ${version} instead of 1`);
+    if (encryption != null) {
+      throw new StoreError(
+        'invalid',
+        `${where} belongs to a segment that Aiven's plugin has encrypted, and Samsa cannot decrypt it. Read these records with Apache Kafka and the plugin`,
+      );
+    }
+    const indexes = new Map<IndexType, ByteRange>();
+    for (const type of INDEX_TYPES) {
+      const found = segmentIndexes[type];
+      if (type === 'transaction' && found === null) continue;
+      indexes.set(type, { position: count(found.position), length: count(found.size) });
+    }
+    if (compression !== true) return { indexes, compressed: undefined };
+    const chunkBytes = count(chunkIndex.originalChunkSize);
+    const positions = [0];
+    for (const size of chunkSizes(chunkIndex.transformedChunks)) positions.push(positions.at(-1)! + size);
+    if (positions.length - 1 !== Math.ceil(count(chunkIndex.originalFileSize) / chunkBytes)) {
+      throw new Error('its chunks do not add up to the segment');
+    }
+    return { indexes, compressed: { chunkBytes, positions } };
+  } catch (cause) {
+    if (cause instanceof StoreError) throw cause;
+    const reason = cause instanceof Error ? cause.message : String(cause);
+    throw new StoreError('invalid', `${where} is not a manifest of a segment: ${reason}. Restore the object`, {
+      cause,
+    });
+  }
+}
+
+function count(value: unknown): number {
+  if (typeof value === 'number' && Number.isSafeInteger(value) && value >= 0) return value;
+  throw new Error(`${String(value)} is not a size`);
+}
+
+/**
+ * Decodes base64 of zstd of the plugin's `ChunkSizesBinaryCodec`: the count, a base, the width of values, all sizes but the
+ * last as differences from the base, and the last size. A single size follows the count directly.
+ */
+function chunkSizes(text: string): number[] {
+  const bytes = decompress('zstd', Buffer.from(text, 'base64'), { maxBytes: MOST_CHUNK_LIST_BYTES });
+  const chunks = bytes.readInt32BE(0);
+  const sizes: number[] = [];
+  for (let chunk = 0; chunk < chunks - 1; chunk++) {
+    const width = bytes.readUInt8(8);
+    sizes.push(bytes.readInt32BE(4) + bytes.readUIntBE(9 + chunk * width, width));
+  }
+  return chunks === 0 ? [] : [...sizes, bytes.readInt32BE(bytes.length - 4)];
+}

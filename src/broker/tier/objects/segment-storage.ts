@@ -1,0 +1,237 @@
+/**
+ * Stores segments as objects, and reads them through caches (Kafka's `RemoteStorageManager`). Logs are downloaded in blocks,
+ * which are kept on disk. Indexes and manifests are kept in memory. Methods reject as those of the store do.
+ */
+import { setMaxListeners } from 'node:events';
+import { decompress } from '../../../../protocol/records/compression.ts';
+import type { BufferPool } from '../../../common/collections/buffer-pool.ts';
+import type { RemoteSegment, TopicIdPartition } from '../metadata/records.ts';
+import { type ByteRange, bytesSource, type PutOptions, type Source, type Store, StoreError } from '../stores/store.ts';
+import { BlockCache, type BlockCacheOptions } from './block-cache.ts';
+import { Downloads } from './downloads.ts';
+import {
+  folderOf,
+  formatManifest,
+  INDEX_TYPES,
+  type IndexType,
+  keyOf,
+  type Manifest,
+  parseManifest,
+  type SegmentIndexes,
+  type SegmentName,
+  SUFFIXES,
+  segmentOfKey,
+} from './manifest.ts';
+import { MemoryCache } from './memory-cache.ts';
+import { Runs } from './runs.ts';
+
+export type { IndexType };
+
+export interface SegmentData {
+  readonly log: Source;
+  readonly indexes: SegmentIndexes;
+}
+
+export interface SegmentStorageOptions extends BlockCacheOptions {
+  readonly store: Store;
+  /** The memory of downloads and reads. As garbage, it would stop the event loop for tens of milliseconds. */
+  readonly buffers: BufferPool;
+  /** The size of a download. Default: 4 MiB. */
+  readonly blockBytes?: number;
+  /** Awaited before each download of a log, to limit the bandwidth. */
+  readonly pace?: (bytes: number) => Promise<void>;
+}
+
+const BLOCK_BYTES = 4 * 1024 ** 2;
+/** Each download has a block in memory. */
+const MOST_DOWNLOADS = 16;
+/** Read-ahead leaves these downloads to readers that are waiting. */
+const RESERVED_DOWNLOADS = 4;
+const INDEX_CACHE_BYTES = 64 * 1024 ** 2;
+const MANIFEST_CACHE_BYTES = 4 * 1024 ** 2;
+
+export class SegmentStorage {
+  /** Hits and misses count the blocks that readers have asked for. */
+  readonly stats = { downloadedBytes: 0, hits: 0, misses: 0 };
+  readonly #options: SegmentStorageOptions;
+  readonly #store: Store;
+  readonly #blockBytes: number;
+  readonly #blocks: BlockCache;
+  readonly #downloads: Downloads<Buffer>;
+  readonly #indexes = new MemoryCache<Buffer>(INDEX_CACHE_BYTES, (index) => index.length);
+  readonly #manifests = new MemoryCache<Manifest>(
+    MANIFEST_CACHE_BYTES,
+    (it) => 8 * (it.compressed?.positions.length ?? 0),
+  );
+  readonly #runs: Runs;
+  readonly #closing = new AbortController();
+
+  constructor(options: SegmentStorageOptions) {
+    this.#options = options;
+    this.#store = options.store;
+    this.#blockBytes = options.blockBytes ?? BLOCK_BYTES;
+    this.#blocks = new BlockCache(options, this.#blockBytes);
+    this.#downloads = new Downloads(MOST_DOWNLOADS, (block) => options.buffers.release(block));
+    this.#runs = new Runs(this.#blocks.capacity);
+    setMaxListeners(0, this.#closing.signal);
+  }
+
+  /** Writes the log, the indexes, and then the manifest. After a failure, `delete` removes the objects. */
+  async upload(segment: RemoteSegment, { log, indexes }: SegmentData, options?: PutOptions): Promise<void> {
+    await this.#store.put(keyOf(segment, 'log'), log, options);
+    const joined = Buffer.concat(INDEX_TYPES.flatMap((type) => indexes[type] ?? []));
+    await this.#store.put(keyOf(segment, 'indexes'), bytesSource(joined), options);
+    const manifest = formatManifest(segment, log.sizeBytes, indexes);
+    await this.#store.put(keyOf(segment, 'rsm-manifest'), bytesSource(manifest), options);
+  }
+
+  /**
+   * Bytes of a segment's log, fewer at its end. The caller owns their pooled memory. While blocks are read in a row,
+   * the following ones are downloaded too, also from the segment `next`. A download continues if its caller has lost interest,
+   * so the next fetch finds the block.
+   */
+  async read(
+    segment: RemoteSegment,
+    position: number,
+    length: number,
+    { next }: { readonly next?: RemoteSegment | undefined } = {},
+  ): Promise<Buffer> {
+    const end = Math.min(position + length, segment.sizeBytes);
+    const bytes = this.#options.buffers.take(Math.max(end - position, 0));
+    const parts: Promise<void>[] = [];
+    for (let at = position; at < end; ) {
+      const block = Math.floor(at / this.#blockBytes);
+      const partEnd = Math.min(end, (block + 1) * this.#blockBytes);
+      parts.push(
+        this.#readBlock(segment, block, at % this.#blockBytes, bytes.subarray(at - position, partEnd - position)),
+      );
+      this.#readAhead(segment, block, next);
+      at = partEnd;
+    }
+    await Promise.all(parts);
+    return bytes;
+  }
+
+  /** An index file, which the caller must not change. It is empty if the segment has no such index. */
+  index(segment: RemoteSegment, type: IndexType): Promise<Buffer> {
+    return this.#indexes.get(`${segment.id}.${type}`, async () => {
+      const range = (await this.#manifest(segment)).indexes.get(type);
+      if (range === undefined || range.length === 0) return Buffer.alloc(0);
+      return this.#readExactly(keyOf(segment, 'indexes'), range);
+    });
+  }
+
+  /** Removes the objects that exist, the manifest first. */
+  async delete(segment: SegmentName, signal?: AbortSignal): Promise<void> {
+    for (const suffix of [...SUFFIXES].reverse()) await this.#store.delete(keyOf(segment, suffix), signal);
+  }
+
+  /** The segments of a partition that have at least one object, by start offset. */
+  async list(partition: TopicIdPartition, signal?: AbortSignal): Promise<SegmentName[]> {
+    const found = new Map<string, SegmentName>();
+    for await (const { key } of this.#store.list(folderOf(partition), signal)) {
+      const segment = segmentOfKey(partition, key);
+      if (segment !== undefined) found.set(segment.id, segment);
+    }
+    return [...found.values()].sort((a, b) => a.startOffset - b.startOffset);
+  }
+
+  /** Aborts the downloads, removes the cache, and closes the store. */
+  async close(): Promise<void> {
+    this.#closing.abort(new StoreError('failed', `${this.#store.name} was closed`));
+    await this.#blocks.close();
+    this.#store.close();
+  }
+
+  async #readBlock(segment: RemoteSegment, block: number, start: number, into: Buffer): Promise<void> {
+    const key = blockKey(segment, block);
+    const isCached = this.#blocks.has(key) && (await this.#blocks.read(key, start, into));
+    this.stats[isCached ? 'hits' : 'misses']++;
+    if (isCached) return;
+    await this.#download(segment, block, async (bytes) => {
+      // The cache is read in another thread, while a copy would hold the event loop.
+      if (!(await this.#blocks.read(key, start, into))) bytes.copy(into, 0, start);
+    });
+  }
+
+  #readAhead(segment: RemoteSegment, block: number, next: RemoteSegment | undefined): void {
+    const blockCount = Math.ceil(segment.sizeBytes / this.#blockBytes);
+    const after = (step: number): [RemoteSegment, number] | undefined => {
+      if (block + step < blockCount) return [segment, block + step];
+      const inNext = block + step - blockCount;
+      return next !== undefined && inNext * this.#blockBytes < next.sizeBytes ? [next, inNext] : undefined;
+    };
+    const following = after(1);
+    const distance = this.#runs.reached(blockKey(segment, block), following && blockKey(...following));
+    for (let step = 1; step <= distance && this.#blocks.isUsable; step++) {
+      const found = after(step);
+      if (found === undefined || this.#downloads.room <= RESERVED_DOWNLOADS) return;
+      const [owner, ahead] = found;
+      if (this.#blocks.has(blockKey(owner, ahead))) continue;
+      // After a failure, the reader tries again when it reaches the block.
+      this.#download(owner, ahead).catch(() => {});
+      if (ahead === 0) this.index(owner, 'offset').catch(() => {});
+    }
+  }
+
+  #download(segment: RemoteSegment, block: number, use = async (_bytes: Buffer) => {}): Promise<void> {
+    const key = blockKey(segment, block);
+    const download = async (): Promise<Buffer> => {
+      const position = block * this.#blockBytes;
+      const range = { position, length: Math.min(this.#blockBytes, segment.sizeBytes - position) };
+      const { compressed } = await this.#manifest(segment);
+      await this.#options.pace?.(range.length);
+      const log = keyOf(segment, 'log');
+      const bytes = await (compressed
+        ? this.#readCompressed(log, range, compressed)
+        : this.#readExactly(log, { ...range, memory: this.#options.buffers.take(range.length) }));
+      if (!this.#blocks.has(key)) await this.#blocks.write(key, bytes);
+      return bytes;
+    };
+    return this.#downloads.join(key, download, use);
+  }
+
+  async #readCompressed(key: string, range: ByteRange, chunks: NonNullable<Manifest['compressed']>): Promise<Buffer> {
+    const { chunkBytes, positions } = chunks;
+    const first = Math.floor(range.position / chunkBytes);
+    const bounds = positions.slice(first, Math.ceil((range.position + range.length) / chunkBytes) + 1);
+    const [position = 0] = bounds;
+    const stored = await this.#readExactly(key, { position, length: (bounds.at(-1) ?? 0) - position });
+    try {
+      const parts = bounds.slice(1).map((end, at) => {
+        return decompress('zstd', stored.subarray(bounds[at]! - position, end - position), { maxBytes: chunkBytes });
+      });
+      const bytes = Buffer.concat(parts).subarray(range.position - first * chunkBytes);
+      if (bytes.length < range.length) throw new Error('its chunks are too short');
+      return bytes.subarray(0, range.length);
+    } catch (cause) {
+      throw new StoreError('invalid', `${key} in ${this.#store.name} cannot be decompressed. Restore the object`, {
+        cause,
+      });
+    }
+  }
+
+  async #readExactly(key: string, range: ByteRange): Promise<Buffer> {
+    const bytes = await this.#store.read(key, range, this.#closing.signal);
+    this.stats.downloadedBytes += bytes.length;
+    if (bytes.length === range.length) return bytes;
+    throw new StoreError(
+      'invalid',
+      `${key} in ${this.#store.name} is shorter than its metadata says. Restore the object`,
+    );
+  }
+
+  #manifest(segment: SegmentName): Promise<Manifest> {
+    return this.#manifests.get(segment.id, async () => {
+      const key = keyOf(segment, 'rsm-manifest');
+      return parseManifest(
+        await this.#store.read(key, undefined, this.#closing.signal),
+        `${key} in ${this.#store.name}`,
+      );
+    });
+  }
+}
+
+function blockKey(segment: SegmentName, block: number): string {
+  return `${segment.id}:${block}`;
+}

@@ -1,0 +1,162 @@
+/** A leader copies its sealed segments to the store, the oldest first: records the start, uploads, and records the end. */
+
+import { randomUuid } from '../../../common/platform/random.ts';
+import { formatEpochs } from '../../log/directories/checkpoint-file.ts';
+import type { Log } from '../../log/log.ts';
+import type { TieringConfig } from '../../log/log-config.ts';
+import { confirmedTimestamp } from '../../log/segments/retention.ts';
+import type { SealedSegment } from '../../log/tiered-log.ts';
+import type { RemoteSegment } from '../metadata/records.ts';
+import type { SegmentData } from '../objects/segment-storage.ts';
+import type { TierPorts } from '../ports.ts';
+import type { RemoteLog } from './remote-log.ts';
+
+interface Copy {
+  readonly local: SealedSegment;
+  readonly remote: RemoteSegment;
+  /** Of the log, when the copy began. */
+  readonly truncations: number;
+}
+
+export class Copier {
+  readonly #remote: RemoteLog;
+  readonly #ports: TierPorts;
+  /** It is repeated with the same id after a failure, so that a long outage of the store leaves one record. */
+  #current: Copy | undefined;
+
+  constructor(remote: RemoteLog, ports: TierPorts) {
+    this.#remote = remote;
+    this.#ports = ports;
+  }
+
+  /** The sealed segments that are not in the store yet. */
+  get uncopied(): SealedSegment[] {
+    const { log } = this.#remote.partition;
+    return log.tiered.sealedFrom(log.tiered.copiedUntil()).filter(({ segment }) => segment.sizeInBytes > 0);
+  }
+
+  /** Copies the next segment that is due, and returns whether there was one. */
+  async copyNext(signal: AbortSignal): Promise<boolean> {
+    const { log } = this.#remote.partition;
+    if (log.config.tiering?.isCopying === true) await this.#sealUnfinished(log);
+    const [local] = this.uncopied;
+    const { tiering } = log.config;
+    if (local === undefined || tiering?.isCopying !== true || local.nextOffset > log.tiered.copyableEnd) return false;
+    // Other replicas would delete their whole segment for this copy. Only the first damage of a log is known.
+    const { damagedFrom = Number.POSITIVE_INFINITY } = log;
+    if (damagedFrom < local.nextOffset && this.#remote.partition.hasOtherReplicas) {
+      throw new Error(`the log is damaged at offset ${damagedFrom}, so another replica must copy it: start its broker`);
+    }
+    if (!(await this.#isDue(log, local, tiering))) return false;
+    const { counts } = this.#remote;
+    await this.#ports.uploads.run(signal, async () => {
+      counts.copyRequests++;
+      await this.#copy(log, local, signal).catch((error) => {
+        if (!signal.aborted) counts.copyErrors++;
+        throw error;
+      });
+    });
+    return true;
+  }
+
+  /**
+   * An unfinished copy is deleted only when finished ones have its records. An earlier leader's segments end at other offsets,
+   * so these records may be in the active segment here, where they would stay as long as nobody writes.
+   */
+  async #sealUnfinished(log: Log): Promise<void> {
+    const { all, lineage } = this.#remote;
+    for (const segment of all) {
+      const end = segment.state === 'copyStarted' ? lineage.endOf(segment) : 0;
+      if (end > segment.startOffset) await log.tiered.sealBelow(end);
+    }
+  }
+
+  /** The copy lag of KIP-1241. */
+  async #isDue(log: Log, { segment, nextOffset }: SealedSegment, config: TieringConfig): Promise<boolean> {
+    const { copyLagMs, copyLagBytes } = config;
+    if (copyLagMs === 0 || copyLagBytes === 0 || (copyLagMs < 0 && copyLagBytes < 0)) return true;
+    if (copyLagBytes > 0 && log.tiered.bytesFrom(nextOffset) >= copyLagBytes) return true;
+    const nowMs = this.#ports.clock.now();
+    const newestMs = await segment.retentionTimestamp();
+    return copyLagMs > 0 && nowMs - (newestMs > nowMs ? await segment.lastModifiedMs() : newestMs) >= copyLagMs;
+  }
+
+  async #copy(log: Log, local: SealedSegment, signal: AbortSignal): Promise<void> {
+    const { metadata, storage, paceUpload, logger } = this.#ports;
+    const { remote, truncations } = await this.#copyOf(log, local);
+    const check = (): void => {
+      signal.throwIfAborted();
+      if (log.isClosed || log.truncations !== truncations) throw new Error('the log has changed during the copy');
+    };
+    const data = await dataOf(log, local, check);
+    if (metadata.find(remote) === undefined) await metadata.record(remote, 'copyStarted');
+    await storage.upload(remote, data, { signal, pace: (bytes) => paceUpload(bytes, signal) });
+    check();
+    await metadata.record(remote, 'copyFinished');
+    this.#current = undefined;
+    if (metadata.find(remote)?.state !== 'copyFinished') {
+      // Another broker has given this copy up, maybe long ago.
+      await storage.delete(remote);
+      return;
+    }
+    this.#remote.counts.copyBytes += remote.sizeBytes;
+    const { startOffset, endOffset, sizeBytes } = remote;
+    const partition = this.#remote.partition.name;
+    logger.debug({ partition, startOffset, endOffset, sizeBytes }, 'copied a segment to remote storage');
+  }
+
+  async #copyOf(log: Log, local: SealedSegment): Promise<Copy> {
+    const { metadata, random, clock, nodeId } = this.#ports;
+    const { segment, nextOffset } = local;
+    const { truncations } = log;
+    const last = this.#current;
+    const isSame = last?.local.segment === segment && last.truncations === truncations;
+    if (isSame && metadata.find(last.remote)?.state === 'copyStarted') return last;
+    const startOffset = segment.baseOffset;
+    const epochs = log.tiered.epochs.entries.filter((entry) => entry.startOffset < nextOffset);
+    const first = epochs.findLastIndex((entry) => entry.startOffset <= startOffset);
+    const leaderEpochs = epochs
+      .slice(Math.max(first, 0))
+      .map((entry) => ({ leaderEpoch: entry.epoch, offset: Math.max(entry.startOffset, startOffset) }));
+    const remote: RemoteSegment = {
+      ...this.#remote.id,
+      id: randomUuid(random),
+      startOffset,
+      endOffset: nextOffset - 1,
+      maxTimestampMs: Math.floor(await confirmedTimestamp(segment)),
+      sizeBytes: segment.sizeInBytes,
+      brokerId: nodeId,
+      eventTimestampMs: clock.now(),
+      // Records of the oldest formats have no epoch, but Kafka demands one.
+      leaderEpochs: leaderEpochs.length > 0 ? leaderEpochs : [{ leaderEpoch: 0, offset: startOffset }],
+      txnIndexEmpty: (await segment.transactions()).count === 0,
+      customMetadata: null,
+      state: 'copyStarted',
+    };
+    this.#current = { local, remote, truncations };
+    return this.#current;
+  }
+}
+
+/** @param check throws if the segment must not be read any more */
+async function dataOf(log: Log, { segment, nextOffset }: SealedSegment, check: () => void): Promise<SegmentData> {
+  check();
+  const producerSnapshot = await log.tiered.settleAt(nextOffset);
+  check();
+  const epochs = log.tiered.epochs.entries.filter(({ startOffset }) => startOffset < nextOffset);
+  const transactions = await segment.transactions();
+  const indexes = await segment.withIndexes(({ offsets, times }) => ({
+    offset: Buffer.from(offsets.bytes),
+    timestamp: Buffer.from(times.bytes),
+    producerSnapshot,
+    leaderEpoch: Buffer.from(formatEpochs(epochs)),
+    transaction: transactions.count === 0 ? null : Buffer.from(transactions.bytes),
+  }));
+  const read = async (position: number, length: number): Promise<Buffer> => {
+    check();
+    const bytes = Buffer.allocUnsafeSlow(length);
+    await segment.fill(bytes, position);
+    return bytes;
+  };
+  return { indexes, log: { sizeBytes: segment.sizeInBytes, read } };
+}

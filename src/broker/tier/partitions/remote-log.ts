@@ -1,0 +1,221 @@
+/** The records of one replica that are in the store: finds and reads them, on leaders and followers. */
+import { KafkaError } from '../../../../protocol/errors.ts';
+import { decodeProducerSnapshot } from '../../log/appends/producer-snapshot.ts';
+import { parseEpochs } from '../../log/directories/checkpoint-file.ts';
+import type { FetchData, ReadLimits } from '../../log/log.ts';
+import type { LocalStart, PendingRead, RemotePart, TieredLeader } from '../../log/remote-part.ts';
+import { abortedBetween } from '../../log/segments/transaction-index.ts';
+import type { Partition } from '../../replication/partition.ts';
+import type { RemoteSegment, TopicIdPartition } from '../metadata/records.ts';
+import { TierCounts, type TierPorts } from '../ports.ts';
+import type { ReadSource } from '../remote-reads.ts';
+import { StoreError } from '../stores/store.ts';
+import { Lineage } from './lineage.ts';
+import { StoredSegment } from './stored-segment.ts';
+
+/** A failed read is no longer reported if nobody has tried again for so long. */
+const FAILURE_KEPT_MS = 60_000;
+
+/** The last error, and since when there are errors, on the monotonic clock. */
+export interface Failure {
+  readonly error: unknown;
+  readonly sinceMs: number;
+}
+
+export class RemoteLog implements RemotePart, ReadSource {
+  readonly partition: Partition;
+  readonly id: TopicIdPartition;
+  readonly counts = new TierCounts();
+  readonly readEnded: () => void;
+  readonly #ports: TierPorts;
+  #failure: (Failure & { readonly lastMs: number }) | undefined;
+  #known: { readonly of: readonly unknown[]; readonly lineage: Lineage } | undefined;
+
+  /** @param readEnded informs the fetches that wait for the partition */
+  constructor(partition: Partition, ports: TierPorts, readEnded: () => void) {
+    this.partition = partition;
+    this.id = { ...partition.topicPartition, topicId: partition.topicId };
+    this.#ports = ports;
+    this.readEnded = readEnded;
+  }
+
+  /** The segments in all states, by start offset. */
+  get all(): readonly RemoteSegment[] {
+    return this.#ports.metadata.segmentsOf(this.id);
+  }
+
+  get lineage(): Lineage {
+    const { epochs } = this.partition.log.tiered;
+    const { all } = this;
+    const of = [all, epochs, epochs.version];
+    if (this.#known?.of.every((each, at) => each === of[at]) !== true) {
+      this.#known = { of, lineage: new Lineage(all, epochs.entries) };
+    }
+    return this.#known.lineage;
+  }
+
+  get highestOffset(): number {
+    return this.#isLoaded ? (this.lineage.spans.at(-1)?.end ?? 0) - 1 : -1;
+  }
+
+  copiedUntil(from: number): number {
+    // While the metadata is read for the first time, it shows segments that have long been deleted.
+    return this.#isLoaded ? this.lineage.copiedUntil(from, this.partition.log.logEndOffset) : from;
+  }
+
+  /** Why the store fails for readers, or for a new replica. */
+  get failure(): Failure | undefined {
+    const isOld = this.#ports.clock.monotonic() - (this.#failure?.lastMs ?? 0) > FAILURE_KEPT_MS;
+    return isOld ? undefined : this.#failure;
+  }
+
+  async #noteFailure<T>(reading: Promise<T>): Promise<T> {
+    try {
+      const result = await reading;
+      this.#failure = undefined;
+      return result;
+    } catch (thrown) {
+      const error = thrown instanceof KafkaError ? thrown.cause : thrown;
+      const lastMs = this.#ports.clock.monotonic();
+      if (error instanceof StoreError) this.#failure = { error, lastMs, sinceMs: this.failure?.sinceMs ?? lastMs };
+      throw thrown;
+    }
+  }
+
+  get readKey(): string {
+    const { topicId, name, log } = this.partition;
+    return `${topicId} ${name} ${log.truncations}`;
+  }
+
+  get localStartOffset(): number {
+    return this.partition.log.localStartOffset;
+  }
+
+  get #isLoaded(): boolean {
+    return this.#ports.metadata.isLoaded(this.id);
+  }
+
+  #checkLoaded(): void {
+    if (this.#isLoaded) return;
+    throw new KafkaError('REPLICA_NOT_AVAILABLE', `the remote metadata of ${this.partition.name} is not loaded yet`);
+  }
+
+  segments(): StoredSegment[] {
+    this.#checkLoaded();
+    return [...this.#segmentsFrom(this.partition.log.logStartOffset)];
+  }
+
+  /** Ends with the segment that reaches the local records. */
+  *#segmentsFrom(offset: number): Generator<StoredSegment> {
+    const { lineage, localStartOffset } = this;
+    const { spans } = lineage;
+    for (let at = lineage.indexOf(offset); at < spans.length; at++) {
+      const span = spans[at]!;
+      const isLast = span.end >= localStartOffset;
+      yield new StoredSegment(this.#ports.storage, span, isLast ? undefined : spans[at + 1]?.segment);
+      if (isLast) return;
+    }
+  }
+
+  poll(from: number, limits: ReadLimits): FetchData | PendingRead {
+    this.#checkLoaded();
+    const hasRoom = limits.maxBytes > 0 || limits.minOneMessage;
+    if (!hasRoom || from >= this.partition.endOffset(limits.isolation)) return nothing(from, limits);
+    return this.#ports.reads.poll(this, from, limits);
+  }
+
+  async read(from: number, limits: ReadLimits): Promise<FetchData> {
+    this.#checkLoaded();
+    this.#checkStored(from);
+    this.counts.fetchRequests++;
+    const data = await this.#noteFailure(this.#read(from, limits)).catch((err) => {
+      this.counts.fetchErrors++;
+      this.#ports.warn('read', { err, partition: this.partition.name }, 'a read from remote storage failed');
+      throw err;
+    });
+    // A segment that was deleted meanwhile no longer tells which of its records were aborted.
+    this.#checkStored(from);
+    this.counts.fetchBytes += data.sizeInBytes;
+    return data;
+  }
+
+  /** The log start may be behind, if another leader has deleted the records. */
+  #checkStored(offset: number): void {
+    if (offset >= (this.lineage.spans[0]?.segment.startOffset ?? this.localStartOffset)) return;
+    const message = `offset ${offset} of ${this.partition.name} is no longer in remote storage`;
+    throw new KafkaError('OFFSET_OUT_OF_RANGE', message);
+  }
+
+  async #read(from: number, limits: ReadLimits): Promise<FetchData> {
+    const bound = this.partition.endOffset(limits.isolation);
+    if (from >= bound) return nothing(from, limits);
+    // It may move during the read. The log then gets these records from the store.
+    const { localStartOffset } = this;
+    for (const segment of this.#segmentsFrom(from)) {
+      const read = await segment.read(from, bound, limits.maxBytes);
+      if (read === undefined) continue;
+      const { records, nextOffset } = read;
+      if (records.length > limits.maxBytes && !limits.minOneMessage) return nothing(from, limits);
+      const abortedTransactions = limits.isolation === 'lastStable' ? await this.#aborted(from, nextOffset) : null;
+      return { records: [records], sizeInBytes: records.length, nextOffset, abortedTransactions };
+    }
+    // The records up to the local ones were lost in an unclean election. Readers skip them, as after compaction.
+    const local = await this.partition.log.read(localStartOffset, { ...limits, mayStayInFile: false });
+    return local.records.length < 2 ? local : { ...local, records: [Buffer.concat(local.records)] };
+  }
+
+  /** Reads the local markers first. A segment that is deleted meanwhile is then among the remote ones. */
+  async #aborted(from: number, to: number): Promise<NonNullable<FetchData['abortedTransactions']>> {
+    const local = await this.partition.log.tiered.abortedBetween(from, to);
+    const remote = await abortedBetween(this.#segmentsFrom(from), from, to);
+    // Segments overlap, so a transaction may be found twice.
+    const byFirstOffset = new Map(
+      [...remote, ...local].map(({ firstOffset, producerId }) => [firstOffset, producerId]),
+    );
+    return Array.from(byFirstOffset, ([firstOffset, producerId]) => ({ producerId, firstOffset }));
+  }
+
+  async startFor(leader: TieredLeader): Promise<LocalStart> {
+    this.counts.buildStateRequests++;
+    try {
+      await this.#ports.metadata.catchUp(this.id);
+      const segment = await this.#lastSegmentBefore(leader);
+      return await this.#noteFailure(this.#startBehind(segment, leader.logStartOffset));
+    } catch (error) {
+      this.counts.buildStateErrors++;
+      throw error;
+    }
+  }
+
+  /** The first segment that reaches the leader's local records, and whose last record the leader has. */
+  async #lastSegmentBefore({ firstOffset, endOfEpoch }: TieredLeader): Promise<RemoteSegment> {
+    const candidates = this.all.filter(
+      ({ state, endOffset }) => state === 'copyFinished' && endOffset + 1 >= firstOffset,
+    );
+    for (const segment of candidates.sort((a, b) => a.endOffset - b.endOffset)) {
+      const epoch = segment.leaderEpochs.at(-1)?.leaderEpoch ?? 0;
+      const { leaderEpoch, endOffset } = await endOfEpoch(epoch);
+      if (leaderEpoch === epoch && endOffset > segment.endOffset) return segment;
+    }
+    const message = `no remote segment of ${this.partition.name} reaches offset ${firstOffset}, where its leader's local records begin`;
+    throw new KafkaError('REPLICA_NOT_AVAILABLE', message);
+  }
+
+  async #startBehind(segment: RemoteSegment, logStartOffset: number): Promise<LocalStart> {
+    const offset = segment.endOffset + 1;
+    const stored = new StoredSegment(this.#ports.storage, { segment, end: offset });
+    const [epochs, producerSnapshot] = await Promise.all([
+      stored.index('leaderEpoch'),
+      stored.index('producerSnapshot'),
+    ]);
+    const name = `remote segment ${segment.id} of ${this.partition.name}`;
+    if (decodeProducerSnapshot(producerSnapshot) === undefined) {
+      throw new KafkaError('CORRUPT_MESSAGE', `the producer snapshot of ${name} is damaged`);
+    }
+    return { offset, logStartOffset, producerSnapshot, epochs: parseEpochs(epochs.toString(), name) };
+  }
+}
+
+function nothing(from: number, { isolation }: ReadLimits): FetchData {
+  return { records: [], sizeInBytes: 0, nextOffset: from, abortedTransactions: isolation === 'lastStable' ? [] : null };
+}

@@ -1,0 +1,42 @@
+import type { Clock } from '../../common/platform/clock.ts';
+import type { Logger } from '../../common/platform/logging/logger.ts';
+import type { Random } from '../../common/platform/random.ts';
+import type { BrokerConfig } from '../config/broker-config.ts';
+import type { MetadataTopic } from './metadata-topic.ts';
+import type { SegmentStorage } from './objects/segment-storage.ts';
+import type { RemoteReads } from './remote-reads.ts';
+import type { SegmentDeletion } from './segment-deletion.ts';
+import type { Slots } from './waiting.ts';
+
+/** What the tiered partitions of a broker share. */
+export interface TierPorts {
+  readonly nodeId: number;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly logger: Logger;
+  /** The effective configuration. */
+  readonly config: () => BrokerConfig;
+  readonly storage: SegmentStorage;
+  readonly metadata: MetadataTopic;
+  readonly reads: RemoteReads;
+  readonly deletion: SegmentDeletion;
+  readonly uploads: Slots;
+  /** Waits until more bytes may be uploaded. */
+  readonly paceUpload: (bytes: number, signal: AbortSignal) => Promise<void>;
+  /** Logs a failure, but not each repetition of its kind. */
+  readonly warn: (kind: string, details: object, message: string) => void;
+}
+
+/** The counters of one partition, since it became tiered on this broker. */
+export class TierCounts {
+  copyRequests = 0;
+  copyErrors = 0;
+  copyBytes = 0;
+  fetchRequests = 0;
+  fetchErrors = 0;
+  fetchBytes = 0;
+  deleteRequests = 0;
+  deleteErrors = 0;
+  buildStateRequests = 0;
+  buildStateErrors = 0;
+}

@@ -1,0 +1,185 @@
+/**
+ * The reads from the store for fetches. A read outlives the fetch that began it, and its result waits for the next fetch
+ * from that offset. So no fetch has to wait for the store, and no read is given up because it is slow.
+ */
+import { FairPool } from '../../common/collections/fair-pool.ts';
+import type { Clock, Timer } from '../../common/platform/clock.ts';
+import type { BrokerConfig } from '../config/broker-config.ts';
+import type { FetchData, ReadLimits } from '../log/log.ts';
+import type { PendingRead } from '../log/remote-part.ts';
+import { cutBatches } from '../log/segments/batch-walk.ts';
+import { type FetchMemory, THIS_BROKER } from '../replication/fetch-memory.ts';
+
+/** How long a result waits for its reader. */
+const KEPT_MS = 10_000;
+/** How many keys of expired reads are kept. */
+const REMEMBERED_READS = 4096;
+
+export interface RemoteReadsPorts {
+  readonly clock: Clock;
+  readonly config: () => BrokerConfig;
+  readonly fetchMemory: FetchMemory;
+}
+
+/** A tiered partition. */
+export interface ReadSource {
+  /** Differs for each partition, and after each truncation of its log. */
+  readonly readKey: string;
+  /** The first offset that is not read from the store. */
+  readonly localStartOffset: number;
+  read(from: number, limits: ReadLimits): Promise<FetchData>;
+  /** A read has ended. */
+  readEnded(): void;
+}
+
+interface Read extends PendingRead {
+  /** The client whose fetch began it. */
+  readonly client: string;
+  isRunning: boolean;
+  /** No fetch has asked for it yet. */
+  isAhead: boolean;
+  /** Counted in the memory of fetches. */
+  bytes: number;
+  result?: FetchData;
+  failure?: unknown;
+  expiry?: Timer;
+}
+
+export class RemoteReads {
+  readonly #ports: RemoteReadsPorts;
+  readonly #reads = new Map<string, Read>();
+  /** The keys of the last results that no fetch took in time, the oldest first. */
+  readonly #expired = new Set<string>();
+  readonly #memory = new FairPool(0);
+  readonly #running = new FairPool(0);
+
+  constructor(ports: RemoteReadsPorts) {
+    this.#ports = ports;
+  }
+
+  get running(): number {
+    return this.#running.used;
+  }
+
+  /** See `RemotePart.poll`. Throws the failure of an earlier call's read. */
+  poll(source: ReadSource, from: number, limits: ReadLimits): FetchData | PendingRead {
+    const key = keyOf(source, from, limits);
+    const read = this.#reads.get(key);
+    if (read === undefined) return this.#begin(source, from, limits);
+    read.isAhead = false;
+    if (read.isRunning) return read;
+    if (read.result === undefined) {
+      this.#drop(key);
+      throw read.failure;
+    }
+    const data = cut(read.result, from, limits);
+    // The answer is full, so the records wait for the next one.
+    if (data.sizeInBytes === 0 && read.result.sizeInBytes > 0) return data;
+    this.#drop(key);
+    if (data.sizeInBytes > 0) this.#readAhead(source, data.nextOffset, limits);
+    return data;
+  }
+
+  /** Gives the memory back. Running reads end when the store is closed. */
+  close(): void {
+    for (const key of [...this.#reads.keys()]) this.#drop(key);
+  }
+
+  /** Half of the memory of fetches stays for readers of local records. */
+  get #limitBytes(): number {
+    return this.#ports.config().samsaFetchMaxInFlightBytes / 2;
+  }
+
+  /** The largest read that the client may begin. */
+  #availableBytes(client: string): number {
+    this.#memory.capacity = this.#limitBytes;
+    return Math.min(this.#memory.available(client), this.#ports.fetchMemory.available(client));
+  }
+
+  #begin(source: ReadSource, from: number, limits: ReadLimits): PendingRead {
+    const { remoteLogReaderMaxPendingTasks, remoteFetchMaxWaitMs } = this.#ports.config();
+    const { client = THIS_BROKER } = limits;
+    const wantedBytes = Math.floor(Math.min(limits.maxBytes, this.#limitBytes / 4));
+    for (const [key, read] of this.#reads) {
+      if (this.#availableBytes(client) >= wantedBytes) break;
+      // A client beyond its share must not discard what was read ahead for others.
+      const mayDrop = read.client === client || this.#memory.heldBy(client) === 0;
+      if (read.isAhead && !read.isRunning && mayDrop) this.#drop(key);
+    }
+    // One read may always run, as each fetch may always have one batch.
+    const hasMemory = this.#availableBytes(client) >= wantedBytes || this.#reads.size === 0;
+    this.#running.capacity = remoteLogReaderMaxPendingTasks;
+    if (!hasMemory || this.#running.available(client) === 0) {
+      return { hasBegun: false, isRunning: false, isRepeated: false, maxWaitMs: remoteFetchMaxWaitMs };
+    }
+    return this.#run(source, from, { ...limits, maxBytes: Math.min(wantedBytes, this.#availableBytes(client)) }, false);
+  }
+
+  /** The consumer will ask for the next records while it works on these. */
+  #readAhead(source: ReadSource, from: number, limits: ReadLimits): void {
+    if (from >= source.localStartOffset || this.#reads.has(keyOf(source, from, limits))) return;
+    const hasMemory =
+      this.#memory.used + limits.maxBytes <= this.#limitBytes / 2 &&
+      this.#availableBytes(limits.client ?? THIS_BROKER) >= limits.maxBytes;
+    const hasSlot = this.#running.used < this.#ports.config().remoteLogReaderMaxPendingTasks / 2;
+    if (hasMemory && hasSlot) this.#run(source, from, limits, true);
+  }
+
+  #run(source: ReadSource, from: number, limits: ReadLimits, isAhead: boolean): Read {
+    const key = keyOf(source, from, limits);
+    const maxWaitMs = this.#ports.config().remoteFetchMaxWaitMs;
+    const isRepeated = this.#expired.delete(key);
+    const { client = THIS_BROKER } = limits;
+    const read: Read = { client, hasBegun: true, isRunning: true, isRepeated, isAhead, maxWaitMs, bytes: 0 };
+    this.#reads.set(key, read);
+    this.#hold(read, limits.maxBytes);
+    this.#running.take(client);
+    const end = (outcome: Pick<Read, 'result' | 'failure'>): void => {
+      this.#running.release(client);
+      Object.assign(read, outcome, { isRunning: false });
+      if (this.#reads.get(key) !== read) return;
+      this.#hold(read, read.result?.sizeInBytes ?? 0);
+      if (read.isAhead && read.result === undefined) this.#drop(key);
+      else read.expiry = this.#ports.clock.after(KEPT_MS, () => this.#expire(key, read));
+      source.readEnded();
+    };
+    source.read(from, { ...limits, minOneMessage: true }).then(
+      (result) => end({ result }),
+      (failure) => end({ failure }),
+    );
+    return read;
+  }
+
+  #expire(key: string, { result }: Read): void {
+    this.#drop(key);
+    if (result === undefined) return;
+    this.#expired.add(key);
+    if (this.#expired.size > REMEMBERED_READS) this.#expired.delete(this.#expired.values().next().value!);
+  }
+
+  #hold(read: Read, bytes: number): void {
+    this.#ports.fetchMemory.release(read.client, read.bytes);
+    this.#ports.fetchMemory.take(read.client, bytes);
+    this.#memory.take(read.client, bytes - read.bytes);
+    read.bytes = bytes;
+  }
+
+  #drop(key: string): void {
+    const read = this.#reads.get(key)!;
+    read.expiry?.cancel();
+    this.#hold(read, 0);
+    this.#reads.delete(key);
+  }
+}
+
+function keyOf({ readKey }: ReadSource, from: number, { isolation }: ReadLimits): string {
+  return `${readKey} ${from} ${isolation}`;
+}
+
+/** The part of a result that fits into this fetch. Consumers ignore aborted transactions that begin behind it. */
+function cut(data: FetchData, from: number, { maxBytes, minOneMessage }: ReadLimits): FetchData {
+  const [bytes] = data.records;
+  if (bytes === undefined || bytes.length <= maxBytes) return data;
+  const { end, nextOffset } = cutBatches(bytes, from, data.nextOffset, maxBytes, minOneMessage);
+  return { ...data, records: end === 0 ? [] : [bytes.subarray(0, end)], sizeInBytes: end, nextOffset };
+}

@@ -1,0 +1,71 @@
+/** Repeats a piece of background work: after an interval, when it is woken, and sooner after a failure. Runs never overlap. */
+
+import type { Clock, Timer } from '../../common/platform/clock.ts';
+import type { Random } from '../../common/platform/random.ts';
+import type { BrokerConfig } from '../config/broker-config.ts';
+
+export interface RoundsPorts {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly config: () => BrokerConfig;
+}
+
+export class Rounds {
+  readonly #ports: RoundsPorts;
+  readonly #run: () => Promise<void>;
+  #timer: Timer | undefined;
+  #isRunning = false;
+  #isWoken = false;
+  #failures = 0;
+  #isStopped = false;
+
+  /** @param run reports its failure itself, and rejects. The first run begins with `wake` */
+  constructor(ports: RoundsPorts, run: () => Promise<void>) {
+    this.#ports = ports;
+    this.#run = run;
+  }
+
+  /** Begins another run soon, unless the last one failed. */
+  wake(): void {
+    if (this.#isWoken) return;
+    this.#isWoken = true;
+    if (!this.#isRunning && this.#failures === 0) this.#arm(0);
+  }
+
+  /** As `wake`, but also ends the pause after a failure. */
+  restart(): void {
+    this.#failures = 0;
+    this.#isWoken = false;
+    this.wake();
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#timer?.cancel();
+  }
+
+  #arm(delayMs: number): void {
+    this.#timer?.cancel();
+    if (this.#isStopped) return;
+    this.#timer = this.#ports.clock.after(delayMs, () => void this.#round(), delayMs > 0 ? 'upkeep' : 'deadline');
+  }
+
+  async #round(): Promise<void> {
+    this.#isRunning = true;
+    this.#isWoken = false;
+    this.#failures = await this.#run().then(
+      () => 0,
+      () => this.#failures + 1,
+    );
+    this.#isRunning = false;
+    if (this.#failures > 0) this.#arm(this.#backoffMs());
+    else this.#arm(this.#isWoken ? 0 : this.#ports.config().remoteLogManagerTaskIntervalMs);
+  }
+
+  #backoffMs(): number {
+    const config = this.#ports.config();
+    const doubled = config.remoteLogManagerTaskRetryBackoffMs * 2 ** (this.#failures - 1);
+    const jitter = config.remoteLogManagerTaskRetryJitter * (2 * this.#ports.random.float() - 1);
+    return Math.min(doubled, config.remoteLogManagerTaskRetryBackoffMaxMs) * (1 + jitter);
+  }
+}

@@ -1,0 +1,140 @@
+/** A store in a directory, such as a share of NFS that all brokers have mounted. Each object is a file. */
+import { dirname, join } from 'node:path';
+import { codeOf } from '../../../common/platform/failure.ts';
+import { type FileSystem, isOfFileSystem } from '../../../common/platform/files/file-system.ts';
+import {
+  type ByteRange,
+  fill,
+  missingObject,
+  type PutOptions,
+  piecesOf,
+  type Source,
+  type Store,
+  type StoredObject,
+  StoreError,
+  type StoreErrorKind,
+} from './store.ts';
+
+/** The end of a file's name while it is being written. */
+const UNFINISHED = '.part';
+
+const FULL = ['full', 'Make room there, or shorten the retention of topics'] as const;
+const DENIED = ['denied', "Let the broker's user read and write there"] as const;
+const OTHER = ['failed', 'Check that it is mounted and works'] as const;
+const FAILURES: Readonly<Record<string, readonly [StoreErrorKind, advice: string]>> = {
+  ENOSPC: FULL,
+  EDQUOT: FULL,
+  EACCES: DENIED,
+  EPERM: DENIED,
+  EROFS: DENIED,
+};
+
+export class DirectoryStore implements Store {
+  readonly name: string;
+  readonly #fs: FileSystem;
+  readonly #root: string;
+
+  /** `root` is created by the first `put`. */
+  constructor(fs: FileSystem, root: string, name: string) {
+    this.#fs = fs;
+    this.#root = join(root, '.');
+    this.name = name;
+  }
+
+  async put(key: string, source: Source, options?: PutOptions): Promise<void> {
+    const fs = this.#fs;
+    const path = this.#pathOf(key);
+    const unfinished = path + UNFINISHED;
+    const writing = <T>(step: Promise<T>): Promise<T> => this.#explained(`write ${key}`, step);
+    await writing(fs.makeDirectory(dirname(path)));
+    const file = await writing(fs.open(unfinished, { create: true }));
+    try {
+      try {
+        let position = 0;
+        for await (const piece of piecesOf(source, options)) {
+          await writing(file.write([piece], position));
+          position += piece.length;
+        }
+        await writing(file.truncate(position));
+        await writing(file.sync());
+      } finally {
+        await writing(file.close());
+      }
+      await writing(fs.rename(unfinished, path));
+    } catch (error) {
+      // If this fails too, `delete` removes the file.
+      await fs.remove(unfinished).catch(() => {});
+      throw error;
+    }
+    // The directories on the way may be new, too.
+    for (let at = dirname(path); at.length >= this.#root.length && at !== dirname(at); at = dirname(at)) {
+      await writing(fs.syncDirectory(at));
+    }
+  }
+
+  async read(key: string, range?: ByteRange, signal?: AbortSignal): Promise<Buffer> {
+    signal?.throwIfAborted();
+    const { position = 0, length = Number.POSITIVE_INFINITY } = range ?? {};
+    const read = async (): Promise<Buffer> => {
+      const file = await this.#fs.open(this.#pathOf(key), { readOnly: true }).catch((error: unknown) => {
+        throw codeOf(error) === 'ENOENT' ? missingObject(this, key) : error;
+      });
+      try {
+        const bytes = Math.max(0, Math.min(length, (await file.size()) - position));
+        return await fill(range?.memory?.subarray(0, bytes) ?? Buffer.allocUnsafe(bytes), file, position);
+      } finally {
+        await file.close();
+      }
+    };
+    return this.#explained(`read ${key}`, read());
+  }
+
+  async delete(key: string, signal?: AbortSignal): Promise<void> {
+    signal?.throwIfAborted();
+    const path = this.#pathOf(key);
+    const remove = async (): Promise<void> => {
+      await this.#fs.remove(path + UNFINISHED);
+      await this.#fs.remove(path);
+      await this.#fs.syncDirectory(dirname(path)).catch(ignoreMissing);
+    };
+    await this.#explained(`delete ${key}`, remove());
+  }
+
+  async *list(prefix: string, signal?: AbortSignal): AsyncGenerator<StoredObject> {
+    const listing = <T>(step: Promise<T>) => this.#explained(`list ${prefix}`, step.catch(ignoreMissing));
+    const folders = [prefix.slice(0, prefix.lastIndexOf('/') + 1)];
+    for (const folder of folders) {
+      signal?.throwIfAborted();
+      for (const { name, isDirectory } of (await listing(this.#fs.list(this.#pathOf(folder)))) ?? []) {
+        const key = folder + name;
+        if (!key.startsWith(prefix)) continue;
+        if (isDirectory) folders.push(`${key}/`);
+        if (isDirectory || name.endsWith(UNFINISHED)) continue;
+        const stat = await listing(this.#fs.stat(this.#pathOf(key)));
+        if (stat !== undefined) yield { key, sizeBytes: stat.size };
+      }
+    }
+  }
+
+  close(): void {}
+
+  #pathOf(key: string): string {
+    if (key.split(/[\\/]/).includes('..')) throw new StoreError('invalid', `the key ${key} leads out of ${this.name}`);
+    return join(this.#root, key, '.');
+  }
+
+  async #explained<T>(action: string, step: Promise<T>): Promise<T> {
+    try {
+      return await step;
+    } catch (cause) {
+      if (!isOfFileSystem(cause)) throw cause;
+      const [kind, advice] = FAILURES[cause.code] ?? OTHER;
+      throw new StoreError(kind, `cannot ${action} in ${this.name}: ${cause.code}. ${advice}`, { cause });
+    }
+  }
+}
+
+function ignoreMissing(error: unknown): undefined {
+  if (codeOf(error) !== 'ENOENT') throw error;
+  return undefined;
+}

@@ -1,0 +1,91 @@
+/** Opens the store that `samsa.remote.storage` names. The code for S3 is loaded only if it is needed. */
+import { fileURLToPath } from 'node:url';
+import type { Clock } from '../../../common/platform/clock.ts';
+import type { FileSystem } from '../../../common/platform/files/file-system.ts';
+import type { BrokerConfig } from '../../config/broker-config.ts';
+import { DirectoryStore } from './directory-store.ts';
+import { type Store, StoreError } from './store.ts';
+
+export type StoreSettings = Pick<
+  BrokerConfig,
+  | 'samsaRemoteStorage'
+  | 'samsaRemoteStorageS3Endpoint'
+  | 'samsaRemoteStorageS3Region'
+  | 'samsaRemoteStorageS3PathStyle'
+  | 'samsaRemoteStorageS3AccessKeyId'
+  | 'samsaRemoteStorageS3SecretAccessKey'
+  | 'samsaRemoteStorageTimeoutMs'
+>;
+
+export interface StorePorts {
+  readonly fs: FileSystem;
+  readonly clock: Clock;
+  /** Has AWS's variables. Default: the environment of the process. */
+  readonly environment?: Readonly<Record<string, string | undefined>>;
+}
+
+/** Does not contact the store, so a broker starts while it is down. Throws a `StoreError` for invalid settings. */
+export async function openStore(settings: StoreSettings, ports: StorePorts): Promise<Store> {
+  const url = settings.samsaRemoteStorage ?? '';
+  if (url.startsWith('file:///')) return new DirectoryStore(ports.fs, fileURLToPath(url), url);
+  const [, bucket, folder = ''] = /^s3:\/\/([\w.-]+)(?:\/([^?#]*))?$/.exec(url) ?? [];
+  // The URL is not shown, because a wrong one may contain a password.
+  if (bucket === undefined)
+    throw invalid('samsa.remote.storage must have the form s3://bucket/prefix or file:///directory');
+  return openBucket(url, bucket, folder, settings, ports);
+}
+
+async function openBucket(
+  name: string,
+  bucket: string,
+  folder: string,
+  settings: StoreSettings,
+  ports: StorePorts,
+): Promise<Store> {
+  const [{ S3Store }, { S3Credentials, awsDomain }, { HttpClient }] = await Promise.all([
+    import('./s3-store.ts'),
+    import('./s3-credentials.ts'),
+    import('../../../common/platform/network/http-client.ts'),
+  ]);
+  const { fs, clock, environment = process.env } = ports;
+  const region =
+    settings.samsaRemoteStorageS3Region || environment.AWS_REGION || environment.AWS_DEFAULT_REGION || 'us-east-1';
+  const endpoint =
+    settings.samsaRemoteStorageS3Endpoint || environment.AWS_ENDPOINT_URL_S3 || environment.AWS_ENDPOINT_URL;
+  const address = endpoint || `https://s3.${awsDomain(region)}`;
+  if (!/^https?:\/\/[^@?#]+$/.test(address) || !URL.canParse(address)) {
+    throw invalid(
+      'samsa.remote.storage.s3.endpoint must have the form https://host:port, without a user or a password',
+    );
+  }
+  // AWS's certificate does not cover a bucket with a dot in its name.
+  const isPathStyle = settings.samsaRemoteStorageS3PathStyle ?? (Boolean(endpoint) || bucket.includes('.'));
+  const base = address.replace(/\/*$/, '/');
+  const bucketUrl = new URL(isPathStyle ? `${base}${bucket}/` : base.replace('//', `//${bucket}.`));
+
+  const { samsaRemoteStorageS3AccessKeyId: accessKeyId, samsaRemoteStorageS3SecretAccessKey: secretAccessKey } =
+    settings;
+  if (!accessKeyId !== !secretAccessKey) {
+    throw invalid(
+      'set both samsa.remote.storage.s3.access.key.id and samsa.remote.storage.s3.secret.access.key, or neither',
+    );
+  }
+  const configured = accessKeyId && secretAccessKey ? { accessKeyId, secretAccessKey } : undefined;
+  const http = new HttpClient(clock);
+  const credentials = new S3Credentials({ configured, environment, region, http, fs, clock });
+  const prefix = folder === '' || folder.endsWith('/') ? folder : `${folder}/`;
+  return new S3Store({
+    name,
+    bucketUrl,
+    prefix,
+    region,
+    timeoutMs: settings.samsaRemoteStorageTimeoutMs,
+    credentials,
+    http,
+    clock,
+  });
+}
+
+function invalid(message: string): StoreError {
+  return new StoreError('invalid', message);
+}

@@ -1,0 +1,180 @@
+/**
+ * A store in a bucket of S3 or of a compatible server. An object is written with one request, because a segment has less
+ * than S3's limit of 5 GB. So a broker that is killed leaves no parts behind (ADR 0060).
+ */
+import aws4 from 'aws4';
+import type { Clock } from '../../../common/platform/clock.ts';
+import { PIECE_BYTES } from '../../../common/platform/files/file-system.ts';
+import {
+  type HttpClient,
+  HttpFailure,
+  type HttpHeaders,
+  type HttpRequest,
+  type HttpResponse,
+} from '../../../common/platform/network/http-client.ts';
+import type { S3Credentials } from './s3-credentials.ts';
+import {
+  type ByteRange,
+  missingObject,
+  type PutOptions,
+  piecesOf,
+  type Source,
+  type Store,
+  type StoredObject,
+  StoreError,
+  type StoreErrorKind,
+} from './store.ts';
+import { elementsOf, textOf } from './xml.ts';
+
+export interface S3StoreOptions {
+  readonly name: string;
+  /** The bucket's address. Its path ends with `/`. */
+  readonly bucketUrl: URL;
+  /** Is put before each key. */
+  readonly prefix: string;
+  readonly region: string;
+  readonly timeoutMs: number;
+  readonly credentials: S3Credentials;
+  readonly http: HttpClient;
+  readonly clock: Clock;
+}
+
+interface S3Request extends Pick<HttpRequest, 'method' | 'headers' | 'body' | 'memory' | 'signal'> {
+  /** Relative to the bucket, and encoded. */
+  readonly path: string;
+  readonly mostBytes?: number;
+}
+
+/** The limit for lists, errors, and objects that are read as a whole. */
+const MOST_BYTES = 64 * 1024 ** 2;
+
+const KEYS = ['denied', 'Check samsa.remote.storage.s3.access.key.id and its secret, or the AWS_ variables'] as const;
+const REGION = ['invalid', "Set samsa.remote.storage.s3.region to the bucket's region"] as const;
+const FULL = ['full', 'Make room there, or shorten the retention of topics'] as const;
+/** By S3's error code, or else by the status. */
+const FAILURES: Readonly<Record<string, readonly [StoreErrorKind, advice: string]>> = {
+  NoSuchBucket: ['invalid', 'Create the bucket, or correct samsa.remote.storage'],
+  InvalidAccessKeyId: KEYS,
+  SignatureDoesNotMatch: KEYS,
+  ExpiredToken: KEYS,
+  RequestTimeTooSkewed: ['denied', "Correct this machine's clock"],
+  AuthorizationHeaderMalformed: REGION,
+  QuotaExceeded: FULL,
+  XMinioAdminBucketQuotaExceeded: FULL,
+  301: REGION,
+  403: ['denied', 'Allow s3:GetObject, s3:PutObject, s3:DeleteObject and s3:ListBucket for these credentials'],
+  507: FULL,
+};
+
+export class S3Store implements Store {
+  readonly name: string;
+  readonly #options: S3StoreOptions;
+
+  constructor(options: S3StoreOptions) {
+    this.name = options.name;
+    this.#options = options;
+  }
+
+  async put(key: string, source: Source, options: PutOptions = {}): Promise<void> {
+    const headers: HttpHeaders = { 'content-length': source.sizeBytes, 'content-type': 'application/octet-stream' };
+    // Without it, a server that refuses a large body closes the connection before its reason is read.
+    if (source.sizeBytes > PIECE_BYTES) headers.expect = '100-continue';
+    const body = () => piecesOf(source, options);
+    const action = `write ${key}`;
+    const response = await this.#send(action, {
+      method: 'PUT',
+      path: this.#pathOf(key),
+      headers,
+      body,
+      signal: options.signal,
+    });
+    if (response.status !== 200) throw this.#refusal(action, response);
+  }
+
+  async read(key: string, range?: ByteRange, signal?: AbortSignal): Promise<Buffer> {
+    const { position = 0, length = MOST_BYTES, memory } = range ?? {};
+    // HTTP has no empty ranges.
+    const headers = range && { range: `bytes=${position}-${position + Math.max(length, 1) - 1}` };
+    const mostBytes = Math.max(length, MOST_BYTES);
+    const action = `read ${key}`;
+    const response = await this.#send(action, {
+      method: 'GET',
+      path: this.#pathOf(key),
+      headers,
+      signal,
+      mostBytes,
+      memory,
+    });
+    if (response.status === 206) return response.body.subarray(0, length);
+    if (response.status === 200) return response.body.subarray(position, position + length);
+    if (response.status === 416) return Buffer.alloc(0);
+    throw isMissing(response) ? missingObject(this, key) : this.#refusal(action, response);
+  }
+
+  async delete(key: string, signal?: AbortSignal): Promise<void> {
+    const action = `delete ${key}`;
+    const response = await this.#send(action, { method: 'DELETE', path: this.#pathOf(key), signal });
+    if (response.status >= 300 && !isMissing(response)) throw this.#refusal(action, response);
+  }
+
+  async *list(prefix: string, signal?: AbortSignal): AsyncGenerator<StoredObject> {
+    const action = `list ${prefix}`;
+    const first = `?list-type=2&prefix=${encodeURIComponent(this.#options.prefix + prefix)}`;
+    for (let path: string | undefined = first; path !== undefined; ) {
+      const response = await this.#send(action, { method: 'GET', path, signal });
+      if (response.status !== 200) throw this.#refusal(action, response);
+      const xml = response.body.toString();
+      for (const object of elementsOf(xml, 'Contents')) {
+        const key = (textOf(object, 'Key') ?? '').slice(this.#options.prefix.length);
+        yield { key, sizeBytes: Number(textOf(object, 'Size')) };
+      }
+      const token = textOf(xml, 'NextContinuationToken');
+      path = token ? `${first}&continuation-token=${encodeURIComponent(token)}` : undefined;
+    }
+  }
+
+  close(): void {
+    this.#options.http.close();
+  }
+
+  #pathOf(key: string): string {
+    return (this.#options.prefix + key).split('/').map(encodeURIComponent).join('/');
+  }
+
+  async #send(action: string, request: S3Request): Promise<HttpResponse> {
+    const { bucketUrl, region, timeoutMs, credentials, http, clock } = this.#options;
+    const { method, body, memory, signal, mostBytes = MOST_BYTES } = request;
+    const url = new URL(bucketUrl.href + request.path);
+    const keys = await credentials.current();
+    const unsigned = {
+      ...request.headers,
+      // A hash would need the whole segment before its first byte is sent. Each batch has its own checksum.
+      'x-amz-content-sha256': 'UNSIGNED-PAYLOAD',
+      'x-amz-date': new Date(clock.now()).toISOString().replace(/[:-]|\.\d+/g, ''),
+    };
+    const path = url.pathname + url.search;
+    const { headers } = aws4.sign({ service: 's3', region, method, host: url.host, path, headers: unsigned }, keys);
+    try {
+      return await http.send({ method, url, headers, body, timeoutMs, mostBytes, memory, signal });
+    } catch (cause) {
+      if (!(cause instanceof HttpFailure)) throw cause;
+      const advice = `Check that ${url.origin} is up, and samsa.remote.storage.s3.endpoint`;
+      throw new StoreError('unreachable', `cannot ${action} in ${this.name}: ${cause.message}. ${advice}`, { cause });
+    }
+  }
+
+  /** Shows only the code and the message of the answer. Its other fields can repeat the request with its session token. */
+  #refusal(action: string, { status, headers, body }: HttpResponse): StoreError {
+    const xml = body.toString();
+    const code = textOf(xml, 'Code') ?? '';
+    const [kind, advice] = FAILURES[code] ?? FAILURES[status] ?? ['failed', "See the store's own log or status"];
+    const region = advice === REGION[1] ? headers['x-amz-bucket-region'] : undefined;
+    const reason = [`status ${status}`, code, textOf(xml, 'Message')?.replace(/\.$/, '')].filter(Boolean).join(', ');
+    return new StoreError(kind, `cannot ${action} in ${this.name}: ${reason}. ${advice}${region ? `, ${region}` : ''}`);
+  }
+}
+
+/** A 404 can also come from a missing bucket, or from a server that is not S3. */
+function isMissing({ status, body }: HttpResponse): boolean {
+  return status === 404 && textOf(body.toString(), 'Code') === 'NoSuchKey';
+}

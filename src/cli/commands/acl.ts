@@ -1,0 +1,141 @@
+/** `samsa acl`: list, add, remove. */
+import { createAcls, deleteAcls, describeAcls } from '../../admin/acls.ts';
+import {
+  AclOperation,
+  AclPermission,
+  CLUSTER_NAME,
+  PatternType,
+  ResourceType,
+  WILDCARD,
+} from '../../broker/metadata/image/acls.ts';
+import { byText } from './output.ts';
+import { type Session, UsageError } from './session.ts';
+
+/** Selects ACLs. A missing flag matches everything. */
+export interface AclFlags {
+  readonly topic?: string;
+  readonly group?: string;
+  readonly transactionalId?: string;
+  readonly delegationToken?: string;
+  readonly user?: string;
+  readonly cluster?: boolean;
+  readonly prefix?: boolean;
+  readonly principal?: string;
+  readonly host?: string;
+  /** Names of operations; each may be a comma-separated list. */
+  readonly operation?: readonly string[];
+  readonly deny?: boolean;
+  readonly yes?: boolean;
+}
+
+export async function listAcls({ cluster, output }: Session, flags: AclFlags): Promise<void> {
+  const rows = [];
+  for (const filter of filters(flags)) {
+    for (const acl of await describeAcls(cluster, filter)) {
+      rows.push({
+        principal: acl.principal,
+        permission: nameOf(AclPermission, acl.permissionType),
+        operation: nameOf(AclOperation, acl.operation),
+        resource: nameOf(ResourceType, acl.resourceType),
+        pattern: nameOf(PatternType, acl.patternType),
+        name: acl.resourceName,
+        host: acl.host,
+      });
+    }
+  }
+  const columns = ['principal', 'permission', 'operation', 'resource', 'pattern', 'name', 'host'];
+  output.table(
+    rows.sort((a, b) => byText('principal')(a, b) || byText('name')(a, b)),
+    columns,
+  );
+}
+
+export async function addAcls({ cluster, output }: Session, flags: AclFlags): Promise<void> {
+  const resource = resourceOf(flags);
+  const { principal, host = WILDCARD } = flags;
+  if (resource === undefined || principal === undefined || operationsOf(flags).length === 0) {
+    throw new UsageError(
+      'name a resource, a principal and an operation: for instance --topic orders --principal User:alice --operation read',
+    );
+  }
+  const permissionType = flags.deny === true ? AclPermission.DENY : AclPermission.ALLOW;
+  const creations = operationsOf(flags).map((operation) => ({
+    resourceType: resource.type,
+    resourceName: resource.name,
+    resourcePatternType: flags.prefix === true ? PatternType.PREFIXED : PatternType.LITERAL,
+    principal: principalOf(principal),
+    host,
+    operation: codeOf(AclOperation, operation, 'operation'),
+    permissionType,
+  }));
+  await createAcls(cluster, creations);
+  output.json({ added: creations.length });
+  output.line(`${creations.length} added`);
+}
+
+export async function removeAcls({ cluster, output }: Session, flags: AclFlags): Promise<void> {
+  const isOfAll = resourceOf(flags) === undefined && flags.principal === undefined;
+  if (isOfAll && flags.yes !== true) throw new UsageError('this would remove every ACL; say so with --yes');
+  const isEverything = isOfAll && operationsOf(flags).length === 0 && flags.host === undefined && flags.prefix !== true;
+  const permission = isEverything ? AclPermission.ANY : AclPermission.ALLOW;
+  const { length: removed } = await deleteAcls(cluster, filters(flags, permission));
+  output.json({ removed });
+  output.line(`${removed} removed`);
+}
+
+/** @param permission selects ALLOW or DENY rules, unless the flags contain `--deny` */
+function filters(flags: AclFlags, permission: number = AclPermission.ANY) {
+  const resource = resourceOf(flags);
+  const named = operationsOf(flags);
+  const operations = named.length === 0 ? ['any'] : named;
+  const literal = resource === undefined ? PatternType.ANY : PatternType.LITERAL;
+  return operations.map((operation) => ({
+    resourceTypeFilter: resource?.type ?? ResourceType.ANY,
+    resourceNameFilter: resource?.name ?? null,
+    patternTypeFilter: flags.prefix === true ? PatternType.PREFIXED : literal,
+    principalFilter: flags.principal === undefined ? null : principalOf(flags.principal),
+    hostFilter: flags.host ?? null,
+    operation: codeOf(AclOperation, operation, 'operation'),
+    permissionType: flags.deny === true ? AclPermission.DENY : permission,
+  }));
+}
+
+function operationsOf({ operation = [] }: AclFlags): string[] {
+  return operation.flatMap((text) => text.split(','));
+}
+
+function resourceOf(flags: AclFlags): { type: number; name: string } | undefined {
+  const named = [
+    { type: ResourceType.TOPIC, name: flags.topic },
+    { type: ResourceType.GROUP, name: flags.group },
+    { type: ResourceType.TRANSACTIONAL_ID, name: flags.transactionalId },
+    { type: ResourceType.DELEGATION_TOKEN, name: flags.delegationToken },
+    { type: ResourceType.USER, name: flags.user === undefined ? undefined : principalOf(flags.user) },
+    { type: ResourceType.CLUSTER, name: flags.cluster === true ? CLUSTER_NAME : undefined },
+  ].flatMap(({ type, name }) => (name === undefined ? [] : [{ type, name }]));
+  if (named.length > 1) throw new UsageError('name one resource at a time: --topic, --group, --cluster …');
+  return named[0];
+}
+
+function principalOf(text: string): string {
+  return text.includes(':') ? text : `User:${text}`;
+}
+
+function codeOf(codes: Readonly<Record<string, number>>, text: string, what: string): number {
+  const name = text
+    .replaceAll('-', '_')
+    .replaceAll(/([a-z])([A-Z])/g, '$1_$2')
+    .toUpperCase();
+  const code = codes[name];
+  if (code === undefined) {
+    const known = Object.keys(codes).filter((each) => each !== 'UNKNOWN');
+    throw new UsageError(
+      `'${text}' is not a valid ${what}: write one of ${known.map((each) => each.toLowerCase()).join(', ')}`,
+    );
+  }
+  return code;
+}
+
+function nameOf(codes: Readonly<Record<string, number>>, code: number): string {
+  return (Object.entries(codes).find(([, each]) => each === code)?.[0] ?? String(code)).toLowerCase();
+}

@@ -1,0 +1,118 @@
+/** `samsa cluster balance`, and how moves are shown and followed. */
+
+import { balanceCluster, type Preview, previewBalance, type RunEvent } from '../../../admin/balance.ts';
+import { REASONS } from '../../../admin/balancer/layout.ts';
+import { bytesOf, sharesOf } from '../../../admin/balancer/shares.ts';
+import { valueOnAnyBroker } from '../../../admin/excluded-brokers.ts';
+import { count } from '../../../admin/health/finding.ts';
+import { stopMoves } from '../../../admin/moves.ts';
+import { AUTO_BALANCE } from '../../../broker/config/balance-keys.ts';
+import { bytesPerSecondOf, withoutUnit } from '../../../broker/config/units.ts';
+import { partitionName } from '../../../client/offsets.ts';
+import { ExitCode } from '../../exit-code.ts';
+import { type Session, UsageError } from '../session.ts';
+
+export interface MoveFlags {
+  readonly dryRun?: boolean;
+  readonly throttle: string;
+}
+
+export async function balance(
+  session: Session,
+  flags: MoveFlags & { readonly stop?: boolean; readonly sample: string },
+): Promise<number> {
+  const { cluster, output } = session;
+  const bytesPerSecond = rateOf(flags);
+  if (flags.stop === true) {
+    if (flags.dryRun === true) throw new UsageError('--stop has no dry run');
+    return stop(session);
+  }
+  const sample = withoutUnit(flags.sample, 'ms');
+  if (!/^\d{1,9}$/.test(sample)) throw new UsageError(`--sample is a time such as 30s, not '${flags.sample}'`);
+  return stoppable(session, async (signal) => {
+    const options = { bytesPerSecond, signal, sampleMs: Number(sample) };
+    const plans: Preview[] = [];
+    const onEvent = (event: RunEvent): void => {
+      if (event.type === 'plan') plans.push(event);
+      showEvent(session)(event);
+    };
+    if (flags.dryRun === true) onEvent({ type: 'plan', ...(await previewBalance(cluster, options)) });
+    else await balanceCluster(cluster, { ...options, onEvent });
+    const { layout, moves, findings } = plans.at(-1)!;
+    output.json({ moves, brokers: sharesOf(layout, moves), findings });
+  });
+}
+
+async function stop({ cluster, output }: Session): Promise<number> {
+  const { cancelled, spared } = await stopMoves(cluster);
+  output.json({ cancelled, spared });
+  output.line(`cancelled ${count(cancelled, 'move')}, and removed the throttles`);
+  if (spared > 0) {
+    const advice = 'Without its new replica, a partition would have fewer replicas in sync.';
+    output.finding({ status: 'warning', text: `not cancelled: ${count(spared, 'move')}`, advice });
+  }
+  if ((await valueOnAnyBroker(cluster, AUTO_BALANCE)) === 'true') {
+    const advice = `To keep it from that, set ${AUTO_BALANCE}=false.`;
+    output.finding({ status: 'warning', text: 'automatic balancing will begin other moves', advice });
+  }
+  return ExitCode.OK;
+}
+
+/** Bytes per second. */
+export function rateOf({ throttle }: MoveFlags): number {
+  const rate = bytesPerSecondOf(throttle);
+  if (rate === undefined) throw new UsageError(`a throttle is a size per second such as 50MB, not '${throttle}'`);
+  return rate;
+}
+
+/** Work that a signal has stopped is incomplete, so scripts must not go on: it ends with a failure. */
+export async function stoppable(session: Session, work: (signal: AbortSignal) => Promise<void>): Promise<number> {
+  const signal = session.signal();
+  try {
+    await work(signal);
+    return ExitCode.OK;
+  } catch (failure) {
+    if (!signal.aborted || failure !== signal.reason) throw failure;
+    session.stderr.write('samsa: stopped. Complete moves stay. Run the command again to continue.\n');
+    return ExitCode.FAILED;
+  }
+}
+
+/** Returns a function that prints what long work tells. */
+export function showEvent(session: Session): (event: RunEvent) => void {
+  const { output } = session;
+  return (event) => {
+    if (event.type === 'step') output.line(event.text);
+    else if (event.type === 'finding') output.finding(event.finding);
+    else if (event.type === 'plan') showPlan(session, event);
+    else output.line(`moved ${event.done} of ${event.moves}, ${event.copiedBytes} of ${count(event.bytes, 'byte')}`);
+  };
+}
+
+export function showPlan({ output }: Session, { layout, moves, findings }: Preview): void {
+  if (output.isJson) return;
+  if (moves.length > 0) {
+    const rows = moves.map((move) => ({
+      partition: partitionName(move),
+      from: move.from.join(),
+      to: move.to.join(),
+      bytes: move.bytes,
+      why: REASONS[move.reason],
+    }));
+    output.table(rows, ['partition', 'from', 'to', 'bytes', 'why']);
+    output.line();
+    const shares = sharesOf(layout, moves).map(({ before, after, ...broker }) => ({
+      ...broker,
+      replicas: `${before.replicas} → ${after.replicas}`,
+      leads: `${before.leads} → ${after.leads}`,
+      bytes: `${before.bytes} → ${after.bytes}`,
+      'bytes/s': `${before.traffic} → ${after.traffic}`,
+    }));
+    const traffic = layout.partitions.some((each) => each.traffic > 0) ? ['bytes/s'] : [];
+    output.table(shares, ['broker', 'rack', 'state', 'replicas', 'leads', 'bytes', ...traffic]);
+  }
+  for (const finding of findings) output.finding(finding);
+  output.line(
+    moves.length === 0 ? 'nothing to move' : `${count(moves.length, 'move')}, ${count(bytesOf(moves), 'byte')} to copy`,
+  );
+}

@@ -1,0 +1,52 @@
+/** `samsa cluster elect`. */
+import { createInterface } from 'node:readline';
+import { type Election, holdElections, planElections } from '../../../admin/elections.ts';
+import { count } from '../../../admin/health/finding.ts';
+import { partitionName } from '../../../client/offsets.ts';
+import { ExitCode } from '../../exit-code.ts';
+import { type Session, UsageError } from '../session.ts';
+import type { ChoiceFlags } from './moves.ts';
+
+const WARNING =
+  'An unclean election loses the acknowledged messages that the new leader lacks, also when the old leader returns.\n' +
+  'If the brokers that were in sync can start again, start them instead.\n';
+
+export async function elect(
+  session: Session,
+  topics: readonly string[],
+  flags: ChoiceFlags & { readonly unclean?: boolean; readonly yes?: boolean },
+): Promise<number> {
+  const { cluster, output, stderr } = session;
+  const { partition, dryRun = false, unclean = false } = flags;
+  const kind = unclean ? 'unclean' : 'preferred';
+  const planned = await planElections(cluster, kind, { topics, partition });
+  const possible = planned.filter(({ error }) => error === null);
+  if (unclean && possible.length > 0) {
+    stderr.write(WARNING);
+    if (!dryRun && flags.yes !== true && !(await isConfirmed(session, possible))) {
+      stderr.write('samsa: nothing was changed\n');
+      return ExitCode.FAILED;
+    }
+  }
+  const partitions = dryRun ? planned : await holdElections(cluster, kind, planned);
+  const won = partitions.filter(({ error }) => error === null);
+  output.json({ partitions, changed: !dryRun });
+  const rows = won.map((each) => ({ partition: partitionName(each), from: each.from, to: each.to }));
+  if (!output.isJson && rows.length > 0) output.table(rows, ['partition', 'from', 'to']);
+  if (partitions.length === 0) output.line('no partition needs an election');
+  else output.line(`${dryRun ? 'would elect' : 'elected'} ${count(won.length, 'leader')}`);
+  for (const { error } of partitions) if (error !== null) stderr.write(`samsa: ${error}\n`);
+  return won.length === partitions.length ? ExitCode.OK : ExitCode.FAILED;
+}
+
+async function isConfirmed({ stdin, stderr }: Session, elections: readonly Election[]): Promise<boolean> {
+  const names = elections.map(partitionName).join(', ');
+  if (stdin.isTTY !== true) throw new UsageError(`add --yes to accept this for ${names}`);
+  stderr.write(`Type yes to accept this for ${names}: `);
+  for await (const line of createInterface({ input: stdin, terminal: false })) {
+    // Or the terminal would keep the process alive.
+    stdin.pause();
+    return line.trim() === 'yes';
+  }
+  return false;
+}

@@ -1,0 +1,142 @@
+/** `samsa cluster moves` and `samsa cluster throttle`. */
+import { text as readAll } from 'node:stream/consumers';
+import {
+  type Assignment,
+  cancelChosenMoves,
+  describeMoves,
+  planChosenMoves,
+  runChosenMoves,
+} from '../../../admin/chosen-moves.ts';
+import { count } from '../../../admin/health/finding.ts';
+import type { Transfer } from '../../../admin/moves.ts';
+import { listThrottles, removeThrottles, setThrottle, type Throttles } from '../../../admin/throttles.ts';
+import { partitionName } from '../../../client/offsets.ts';
+import { parseAssignment, readText, type Session, UsageError } from '../session.ts';
+import { type MoveFlags, rateOf, showEvent, stoppable } from './balance.ts';
+
+export interface ChoiceFlags {
+  readonly partition?: number;
+  readonly dryRun?: boolean;
+}
+
+interface ThrottleFlags {
+  readonly topic?: readonly string[];
+  readonly dryRun?: boolean;
+}
+
+export async function listMoves({ cluster, output }: Session): Promise<void> {
+  const moves = await describeMoves(cluster);
+  output.json(moves);
+  if (output.isJson) return;
+  if (moves.length === 0) return output.line('no partition is moving');
+  const rows = moves.map((move) => ({
+    ...rowOf(move),
+    copied: move.copied,
+    done: move.bytes === null || move.bytes === 0 ? null : `${Math.floor((100 * move.copied) / move.bytes)} %`,
+  }));
+  output.table(rows, ['partition', 'from', 'to', 'bytes', 'copied', 'done']);
+}
+
+export async function startMoves(
+  session: Session,
+  pairs: readonly string[],
+  flags: MoveFlags & { readonly file?: string },
+): Promise<number> {
+  const { cluster, output, stdin } = session;
+  const { file } = flags;
+  const bytesPerSecond = rateOf(flags);
+  if (pairs.length === 0 && file === undefined) throw new UsageError('nothing to move: give orders-0=2,3 or --file');
+  const ofFile = file === undefined ? [] : parsePlan(file === '-' ? await readAll(stdin) : readText(file), file);
+  const assignments = [...ofFile, ...pairs.map(parseMove)];
+  const plan = await planChosenMoves(cluster, assignments);
+  output.json(plan);
+  showTransfers(session, plan.moves);
+  for (const move of plan.logDirs) output.line(`${partitionName(move)} goes to ${move.path} of broker ${move.broker}`);
+  if (plan.moves.length + plan.logDirs.length === 0) output.line('nothing to move');
+  return stoppable(session, async (signal) => {
+    if (flags.dryRun === true) return;
+    await runChosenMoves(cluster, assignments, { bytesPerSecond, signal, onEvent: showEvent(session) });
+  });
+}
+
+export async function cancelMoves(session: Session, topics: readonly string[], flags: ChoiceFlags) {
+  const { cluster, output } = session;
+  const { partition, dryRun = false } = flags;
+  const { moves, spared } = await cancelChosenMoves(cluster, { topics, partition }, dryRun);
+  output.json({ moves, spared, changed: !dryRun });
+  if (!output.isJson && moves.length > 0) output.table(moves.map(rowOf), ['partition', 'from', 'to']);
+  output.line(`${dryRun ? 'would cancel' : 'cancelled'} ${count(moves.length, 'move')}`);
+  for (const move of spared) {
+    const text = `${partitionName(move)} goes on moving, or it would lose a replica that is in sync`;
+    output.finding({ status: 'warning', text });
+  }
+}
+
+export function showTransfers({ output }: Session, moves: readonly Transfer[]): void {
+  if (!output.isJson && moves.length > 0) output.table(moves.map(rowOf), ['partition', 'from', 'to', 'bytes']);
+}
+
+export async function showThrottles(session: Session): Promise<void> {
+  const throttles = await listThrottles(session.cluster);
+  session.output.json(throttles);
+  printThrottles(session, throttles);
+}
+
+export async function throttle({ cluster, output }: Session, size: string, flags: ThrottleFlags): Promise<void> {
+  const { topic: topics = [], dryRun = false } = flags;
+  const set = await setThrottle(cluster, { bytesPerSecond: rateOf({ throttle: size }), topics, dryRun });
+  output.json({ ...set, changed: !dryRun });
+  const what = `${count(set.moves, 'move')} and ${count(set.topics.length, 'topic')}`;
+  const rate = `${count(set.bytesPerSecond, 'byte')} a second on ${count(set.brokers.length, 'broker')}`;
+  output.line(`${dryRun ? 'would limit' : 'limited'} ${what} to ${rate}`);
+  if (!dryRun) output.line('`samsa cluster throttle remove` ends the limit');
+}
+
+export async function unthrottle(session: Session, flags: ThrottleFlags): Promise<void> {
+  const { topic: topics = [], dryRun = false } = flags;
+  const removed = await removeThrottles(session.cluster, { topics, dryRun });
+  session.output.json({ ...removed, changed: !dryRun });
+  printThrottles(session, removed);
+  if (removed.brokers.length + removed.topics.length > 0) session.output.line(dryRun ? 'would be removed' : 'removed');
+}
+
+function printThrottles({ output }: Session, { brokers, topics }: Throttles): void {
+  if (output.isJson) return;
+  const rates = brokers.map((each) => ({ ...each, broker: `${each.broker ?? 'default'}` }));
+  if (rates.length > 0) output.table(rates, ['broker', 'leader', 'follower']);
+  if (topics.length > 0) output.table(topics, ['topic', 'leader', 'follower']);
+  if (rates.length + topics.length === 0) output.line('nothing is throttled');
+}
+
+function rowOf(move: Omit<Transfer, 'bytes'> & { readonly bytes: number | null }) {
+  return { partition: partitionName(move), from: move.from.join(), to: move.to.join(), bytes: move.bytes };
+}
+
+function parseMove(text: string): Assignment {
+  const [name, brokers] = parseAssignment(text);
+  const [, topic, partition] = /^(.+)-(\d{1,9})$/.exec(name) ?? [];
+  if (topic === undefined || !/^\d{1,9}(,\d{1,9})*$/.test(brokers)) {
+    throw new UsageError(`'${text}' is not a move: write TOPIC-PARTITION=BROKERS, such as orders-0=2,3`);
+  }
+  return { topic, partition: Number(partition), replicas: brokers.split(',').map(Number) };
+}
+
+function parsePlan(text: string, file: string): Assignment[] {
+  const form = '{"version": 1, "partitions": [{"topic": "orders", "partition": 0, "replicas": [2, 3]}]}';
+  let plan: { version?: unknown; partitions?: unknown } | null;
+  try {
+    plan = JSON.parse(text);
+  } catch (cause) {
+    throw new UsageError(`${file} is not JSON: write ${form}`, { cause });
+  }
+  const { version = 1, partitions } = plan ?? {};
+  if (version === 1 && Array.isArray(partitions) && partitions.every(isAssignment)) return partitions;
+  throw new UsageError(`${file} is not a plan of kafka-reassign-partitions: write ${form}`);
+}
+
+function isAssignment(entry: Partial<Record<keyof Assignment, unknown>> | null): entry is Assignment {
+  const { topic, partition, replicas, log_dirs: paths = [] } = entry ?? {};
+  const hasReplicas = Array.isArray(replicas) && replicas.every(Number.isInteger);
+  const hasPaths = Array.isArray(paths) && paths.every((path) => typeof path === 'string');
+  return typeof topic === 'string' && Number.isInteger(partition) && hasReplicas && hasPaths;
+}

@@ -1,0 +1,70 @@
+/** `samsa cluster`: brokers, the quorum and disk usage. */
+
+import { clusterHealth } from '../../../admin/health/cluster-health.ts';
+import { quorumOf } from '../../../admin/health/controllers.ts';
+import { errorOf } from '../../../client/errors.ts';
+import { describeLogDirs as logDirsOf } from '../../../client/log-dirs.ts';
+import { hostAndPort } from '../../../common/net/address.ts';
+import type { Session } from '../session.ts';
+
+/** How long to wait for other nodes. */
+const PATIENCE_MS = 5_000;
+
+/** The nodes with their roles and shares, and what is wrong with them. */
+export async function describeCluster({ cluster, output }: Pick<Session, 'cluster' | 'output'>): Promise<void> {
+  const { clusterId, controllerId, nodes: all, findings } = await clusterHealth(cluster, PATIENCE_MS);
+  const nodes = all.map(({ id, roles, endpoint, rack, state, leads, replicas }) => ({
+    node: id,
+    roles: roles.join(),
+    address: endpoint && hostAndPort(endpoint.host, endpoint.port),
+    rack,
+    state: state === 'up' && id === controllerId ? 'active controller' : state,
+    leads,
+    replicas,
+  }));
+  const brokers = all.flatMap(({ id, endpoint, rack }) =>
+    endpoint === null ? [] : [{ broker: id, ...endpoint, rack }],
+  );
+  output.json({ clusterId, controllerId, brokers, nodes, findings });
+  if (output.isJson) return;
+  output.line(`cluster ${output.style('bold', clusterId)}`);
+  output.table(nodes, ['node', 'roles', 'address', 'rack', 'state', 'leads', 'replicas']);
+  for (const finding of findings) output.finding(finding);
+}
+
+export async function describeQuorum({ cluster, output }: Session): Promise<void> {
+  const { leaderId, leaderEpoch, highWatermark, currentVoters, observers } = await quorumOf(cluster);
+  const leader = [...currentVoters, ...observers].find(({ replicaId }) => replicaId === leaderId);
+  const row = (role: string) => (state: (typeof currentVoters)[number]) => ({
+    node: state.replicaId,
+    role: state === leader ? 'leader' : role,
+    'log-end': state.logEndOffset,
+    lag: Math.max(0, highWatermark - state.logEndOffset),
+    'caught-up': state.lastCaughtUpTimestamp < 0 ? null : new Date(state.lastCaughtUpTimestamp).toISOString(),
+    directory: state.replicaDirectoryId,
+  });
+  const rows = [...currentVoters.map(row('voter')), ...observers.map(row('observer'))];
+  output.json({ leaderId, leaderEpoch, highWatermark, replicas: rows });
+  if (output.isJson) return;
+  output.line(`leader ${leaderId}, epoch ${leaderEpoch}, high watermark ${highWatermark}`);
+  output.table(rows, ['node', 'role', 'log-end', 'lag', 'caught-up', 'directory']);
+}
+
+export async function describeLogDirs({ cluster, output }: Session): Promise<void> {
+  const { brokers } = await cluster.metadata([]);
+  const rows = [];
+  for (const { nodeId } of brokers) {
+    for (const dir of await logDirsOf(await cluster.broker(nodeId))) {
+      const partitions = dir.topics.flatMap((topic) => topic.partitions);
+      rows.push({
+        broker: nodeId,
+        directory: dir.logDir,
+        partitions: partitions.length,
+        bytes: partitions.reduce((sum, { partitionSize }) => sum + partitionSize, 0),
+        usable: dir.usableBytes < 0 ? null : dir.usableBytes,
+        error: errorOf(dir)?.error ?? null,
+      });
+    }
+  }
+  output.table(rows, ['broker', 'directory', 'partitions', 'bytes', 'usable', 'error']);
+}

@@ -1,0 +1,34 @@
+/** `samsa cluster remove`. */
+
+import type { RunEvent } from '../../../admin/balance.ts';
+import { sharesOf } from '../../../admin/balancer/shares.ts';
+import * as removal from '../../../admin/nodes/removal.ts';
+import type { Session } from '../session.ts';
+import { type MoveFlags, rateOf, showEvent, showPlan, stoppable } from './balance.ts';
+
+export function removeNode(
+  session: Session,
+  id: number,
+  flags: MoveFlags & { readonly wait: boolean },
+): Promise<number> {
+  const { cluster, output } = session;
+  const bytesPerSecond = rateOf(flags);
+  return stoppable(session, async (signal) => {
+    if (flags.dryRun === true) return showRemoval(session, id);
+    const onEvent = (event: RunEvent): void => {
+      if (event.type !== 'plan' || event.moves.length > 0) showEvent(session)(event);
+    };
+    const state = await removal.removeNode(cluster, id, { bytesPerSecond, signal, onEvent, wait: flags.wait });
+    output.json({ node: id, state });
+    if (state === 'empty') output.line('Then run this command again to remove it from the cluster.');
+  });
+}
+
+async function showRemoval(session: Session, id: number): Promise<void> {
+  const { cluster, output } = session;
+  const { isVoter, isBroker, ...plan } = await removal.planNodeRemoval(cluster, id);
+  output.json({ moves: plan.moves, brokers: sharesOf(plan.layout, plan.moves), isVoter, isBroker });
+  showPlan(session, plan);
+  if (isVoter) output.line(`node ${id} would leave the quorum`);
+  if (isVoter || isBroker) output.line(`node ${id} would be unregistered when it has stopped`);
+}

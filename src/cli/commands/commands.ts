@@ -1,0 +1,306 @@
+/** Declares the commands that talk to a cluster. Their code is loaded when they run. */
+import { type Command, InvalidArgumentError } from 'commander';
+import { watchOutputReader } from '../../common/platform/output-reader.ts';
+import { addAdminCommands } from './admin-commands.ts';
+import { collect, integer, type Run, withClientOptions, withMoveOptions } from './options.ts';
+import type { ClientEnvironment, ClientFlags } from './session.ts';
+
+const FORCE = ['--force', 'allow a change that can destroy a system topic, such as _schemas'] as const;
+const SCHEMAS_TOPIC = ['--schemas-topic <name>', 'the topic of the schema registry (default: _schemas)'] as const;
+
+export interface CommandHost {
+  readonly environment: () => ClientEnvironment;
+  /** Receives the command's exit code. */
+  readonly done: (exitCode: number) => void;
+}
+
+export function addClientCommands(program: Command, host: CommandHost): void {
+  const run: Run = async (flags, work) => {
+    const actions = await import('./actions.ts');
+    host.done(await actions.withCluster(flags, host.environment(), (session) => work(session, actions)));
+  };
+  addTopicCommands(program, run);
+  addGroupCommands(program, run);
+  addConfigCommands(program, run);
+  addAclCommands(program, run);
+  addUserCommands(program, run);
+  addClusterCommands(program, run);
+  addProduceCommand(program, run);
+  addConsumeCommands(program, run);
+  withClientOptions(program.command('doctor'))
+    .description('find out why a client cannot connect')
+    .argument('[host:port]', "the client's bootstrap address (default: the one of -b)")
+    .action(async (address: string | undefined, flags: ClientFlags) => {
+      const { doctor } = await import('./actions.ts');
+      host.done(await doctor(address, flags, host.environment()));
+    });
+}
+
+function addTopicCommands(program: Command, run: Run): void {
+  const topic = program.command('topic').description('list, describe, create, alter and delete topics');
+  withClientOptions(topic.command('list'))
+    .description('list topics with their sizes')
+    .option('--internal', 'include system topics, such as __consumer_offsets and _schemas')
+    .action((flags) => run(flags, (session, actions) => actions.listTopics(session, flags)));
+  withClientOptions(topic.command('describe'))
+    .description('show leaders, replicas, offsets and configuration of topics')
+    .argument('<topic...>')
+    .action((names, flags) => run(flags, (session, actions) => actions.describeTopics(session, names)));
+  withClientOptions(topic.command('create'))
+    .description('make a topic')
+    .argument('<topic>')
+    .option('-p, --partitions <n>', 'number of partitions (default: num.partitions of the cluster)', integer)
+    .option('-r, --replication-factor <n>', 'number of replicas (default: the one of the cluster)', integer)
+    .option('-c, --config <key=value>', 'a configuration value of the topic', collect)
+    .option('--if-not-exists', 'do not fail if the topic exists')
+    .option('--validate-only', 'only check whether the topic could be created')
+    .action((name, flags) => run(flags, (session, actions) => actions.createTopic(session, name, flags)));
+  withMoveOptions(withClientOptions(topic.command('alter')))
+    .description('change the partitions, replicas and configuration of topics')
+    .argument('<topic...>', "names, or patterns such as 'orders*'")
+    .option('-p, --partitions <n>', 'the new number of partitions', integer)
+    .option('-r, --replication-factor <n>', 'the new number of replicas; min.insync.replicas follows', integer)
+    .option('-c, --config <key=value>', 'a configuration value to set', collect)
+    .option('--unset <key>', 'a configuration value to reset to its default', collect)
+    .option(...FORCE)
+    .action((names, flags) => run(flags, (session, actions) => actions.alterTopics(session, names, flags)));
+  withClientOptions(topic.command('delete'))
+    .description('delete topics and their records')
+    .argument('<topic...>')
+    .option('--if-exists', 'do not fail if a topic does not exist')
+    .option(...FORCE)
+    .action((names, flags) => run(flags, (session, actions) => actions.deleteTopics(session, names, flags)));
+}
+
+function addGroupCommands(program: Command, run: Run): void {
+  const group = program.command('group').description('list, describe, reset and delete groups of all types');
+  withClientOptions(group.command('list'))
+    .description('list groups with their types and states')
+    .option('--type <type>', 'only groups of this type, such as classic, consumer, streams or share', collect)
+    .option('--state <state>', 'only groups in this state, such as Stable or Empty', collect)
+    .action((flags) => run(flags, (session, actions) => actions.listGroups(session, flags)));
+  withClientOptions(group.command('describe'))
+    .description('show offsets, lags and members of groups')
+    .argument('<group...>')
+    .action((ids, flags) => run(flags, (session, actions) => actions.describeGroups(session, ids)));
+  withClientOptions(group.command('reset'))
+    .description('move the offsets of a group without members')
+    .argument('<group>')
+    .requiredOption('--to <where>', 'earliest, latest, an offset, -N, s@MILLISECONDS, a date, or 5m for that long ago')
+    .option('-t, --topic <topic>', 'only this topic (default: all topics of the group)', collect)
+    .option('--dry-run', 'only show what would change')
+    .action((id, flags) => run(flags, (session, actions) => actions.resetGroup(session, id, flags)));
+  withClientOptions(group.command('delete'))
+    .description('delete groups without members, and their offsets')
+    .argument('<group...>')
+    .action((ids, flags) => run(flags, (session, actions) => actions.deleteGroups(session, ids)));
+}
+
+function addConfigCommands(program: Command, run: Run): void {
+  const config = program
+    .command('config')
+    .description('show and change the configuration of topics, brokers, broker-loggers, groups and client-metrics');
+  withClientOptions(config.command('get'))
+    .description('show the values that are set, and their sources')
+    .argument('<type>', 'topic, broker, broker-logger, group or client-metrics')
+    .argument('<name>', "its name; for a broker the id, or 'default' for all brokers")
+    .argument('[key...]', 'only these')
+    .option('-a, --all', 'with defaults')
+    .option('--doc', 'include descriptions')
+    .action((type, name, keys, flags) =>
+      run(flags, (session, actions) => actions.getConfig(session, type, name, keys, flags)),
+    );
+  withClientOptions(config.command('set'))
+    .description('change configurations')
+    .argument('<type>')
+    .argument('<name>')
+    .argument('<key=value...>')
+    .option('--append', 'add the values to the current lists')
+    .option('--subtract', 'remove the values from the current lists')
+    .option('--validate-only', 'only check whether the change would be accepted')
+    .option(...FORCE)
+    .action((type, name, pairs, flags) =>
+      run(flags, (session, actions) => actions.setConfig(session, type, name, pairs, flags)),
+    );
+  withClientOptions(config.command('unset'))
+    .description('reset values to their defaults')
+    .argument('<type>')
+    .argument('<name>')
+    .argument('<key...>')
+    .option(...FORCE)
+    .action((type, name, keys, flags) =>
+      run(flags, (session, actions) => actions.unsetConfig(session, type, name, keys, flags)),
+    );
+}
+
+function addAclCommands(program: Command, run: Run): void {
+  const acl = program.command('acl').description('list, add and remove ACLs');
+  withAclOptions(withClientOptions(acl.command('list')))
+    .description('list matching ACLs (default: all)')
+    .action((flags) => run(flags, (session, actions) => actions.listAcls(session, flags)));
+  withAclOptions(withClientOptions(acl.command('add')))
+    .description('allow, or deny, operations on a resource')
+    .action((flags) => run(flags, (session, actions) => actions.addAcls(session, flags)));
+  withAclOptions(withClientOptions(acl.command('remove')))
+    .description('remove matching ACLs: those that allow, or with --deny those that deny')
+    .option('--yes', 'allow the command without a resource or principal; without other flags it removes all ACLs')
+    .action((flags) => run(flags, (session, actions) => actions.removeAcls(session, flags)));
+}
+
+function addUserCommands(program: Command, run: Run): void {
+  const user = program.command('user').description('manage SCRAM users and quotas');
+  withClientOptions(user.command('list'))
+    .description('list users and their mechanisms')
+    .action((flags) => run(flags, (session, actions) => actions.listUsers(session)));
+  withClientOptions(user.command('add'))
+    .description('create a user, or change a password')
+    .argument('<name>')
+    .option('--password <text>', 'the password (default: SAMSA_PASSWORD, or a line on standard input)')
+    .option('--mechanism <name>', 'SCRAM-SHA-256 or SCRAM-SHA-512', 'SCRAM-SHA-512')
+    .option('--iterations <n>', 'iterations of the hash; more make guessing slower', integer, 4096)
+    .action((name, flags) => run(flags, (session, actions) => actions.addUser(session, name, flags)));
+  withClientOptions(user.command('remove'))
+    .description('remove a mechanism of a user')
+    .argument('<name>')
+    .option('--mechanism <name>', 'SCRAM-SHA-256 or SCRAM-SHA-512', 'SCRAM-SHA-512')
+    .action((name, flags) => run(flags, (session, actions) => actions.removeUser(session, name, flags)));
+  withClientOptions(user.command('quota'))
+    .description('show quotas; with key=value set them, with key= remove them')
+    .argument('[key=value...]', 'producer_byte_rate, consumer_byte_rate, request_percentage …')
+    .option('-u, --user <name>', "a user, or 'default'")
+    .option('--client-id <id>', "a client, or 'default'")
+    .option('--ip <address>', "an address, or 'default'")
+    .action((pairs, flags) => run(flags, (session, actions) => actions.quota(session, pairs, flags)));
+}
+
+function addClusterCommands(program: Command, run: Run): void {
+  const cluster = program.command('cluster').description('show brokers, quorum and disks; balance and remove brokers');
+  withClientOptions(cluster.command('describe', { isDefault: true }))
+    .description('show the nodes, lagging replicas, and what to do (default)')
+    .action((flags) => run(flags, (session, actions) => actions.describeCluster(session)));
+  withClientOptions(cluster.command('quorum'))
+    .description('show the controllers and their lag')
+    .action((flags) => run(flags, (session, actions) => actions.describeQuorum(session)));
+  withClientOptions(cluster.command('log-dirs'))
+    .description('show the size of each log dir and its partitions')
+    .action((flags) => run(flags, (session, actions) => actions.describeLogDirs(session)));
+  withMoveOptions(withClientOptions(cluster.command('balance')))
+    .description('even out replicas, bytes, traffic and leaders over brokers and racks')
+    .option('--sample <time>', 'how long to measure the traffic; 0 leaves it out', '3s')
+    .option('--stop', 'cancel all moves in the cluster, and remove their throttles')
+    .action((flags) => run(flags, (session, actions) => actions.balance(session, flags)));
+  withMoveOptions(withClientOptions(cluster.command('remove')))
+    .description('empty a node, and take it out of the quorum and the registrations')
+    .argument('<id>', 'its node.id', integer)
+    .option('--no-wait', 'exit when it may be switched off; run the command again afterwards')
+    .action((id, flags) => run(flags, (session, actions) => actions.removeNode(session, id, flags)));
+  withMoveOptions(withClientOptions(cluster.command('replace')))
+    .description('give a node whose disk is gone its vote and its replicas again')
+    .argument('<id>', 'its node.id', integer)
+    .action((id, flags) => run(flags, (session, actions) => actions.replaceNode(session, id, flags)));
+  addAdminCommands(cluster, run);
+}
+
+function addProduceCommand(program: Command, run: Run): void {
+  withClientOptions(program.command('produce'))
+    .description('send each line of standard input as a message; with --json a line is {"key", "value", "headers" …}')
+    .argument('<topic>')
+    .option('-p, --partition <n>', 'the partition (default: chosen by key, or at random)', integer)
+    .option('-k, --key <text>', 'the key of every message')
+    .option('-K, --key-delimiter <text>', 'the text between key and value on a line')
+    .option('-D, --delimiter <text>', 'the text that ends a message', '\\n')
+    .option('-H, --header <key=value>', 'a header of every message', collect)
+    .option(
+      '-z, --compression <codec>',
+      'none, gzip, snappy, lz4 or zstd',
+      choice('none', 'gzip', 'snappy', 'lz4', 'zstd'),
+    )
+    .option('--acks <n>', 'all or 1', 'all')
+    .option('-Z, --empty-as-null', 'send empty keys and values as null')
+    .option('--schema <subject>', 'encode values, which are JSON, with a schema: SUBJECT, SUBJECT@VERSION or an id')
+    .option('--key-schema <subject>', 'the same for keys')
+    .option('--proto-message <name>', 'the message of a Protobuf schema (default: the first)')
+    .option(...SCHEMAS_TOPIC)
+    .action((topic, flags) => run(flags, (session, actions) => actions.produce(session, topic, flags)));
+}
+
+function addConsumeCommands(program: Command, run: Run): void {
+  withMessageOptions(withClientOptions(program.command('consume')))
+    .description('print messages')
+    .argument('<topic...>')
+    .option('-o, --offset <where>', 'earliest, latest, an offset, -N, s@MILLISECONDS, a date, or 5m for that long ago')
+    .option('-c, --count <n>', 'exit after this many messages', integer)
+    .option('-e, --exit-at-end', 'exit when all messages were read')
+    .option('-G, --group <id>', 'read as a member of this consumer group, and commit printed messages')
+    .action((topics, flags) => run(flags, (session, actions) => actions.consume(session, topics, flags)));
+  withMessageOptions(withClientOptions(program.command('tail')))
+    .description('print the last messages of each partition, then new ones')
+    .argument('<topic...>')
+    .option('-n, --lines <n>', 'messages of each partition', integer, 10)
+    .option('--no-follow', 'exit after the last messages')
+    .action((topics, flags) => run(flags, (session, actions) => actions.tail(session, topics, flags)));
+}
+
+function withAclOptions(command: Command): Command {
+  return command
+    .option('--topic <name>', "a topic, or '*'")
+    .option('--group <id>', "a group, or '*'")
+    .option('--transactional-id <id>', "a transactional id, or '*'")
+    .option('--delegation-token <id>', "a delegation token, or '*'")
+    .option('--user <name>', 'a user, for tokens on behalf of others')
+    .option('--cluster', 'the cluster')
+    .option('--prefix', 'the name is a prefix of resource names')
+    .option('--principal <name>', 'User:alice, or alice')
+    .option('--host <address>', "the client's address (default: any)")
+    .option('-o, --operation <name>', 'read, write, create, describe, alter, delete, all …', collect)
+    .option('--deny', 'rules that deny access');
+}
+
+function withMessageOptions(command: Command): Command {
+  return command
+    .option('-p, --partition <n>', 'only this partition', (text, earlier: number[] = []) => [...earlier, integer(text)])
+    .option(
+      '-f, --format <text>',
+      "kcat's tokens: %s value, %k key, %t topic, %p partition, %o offset, %T time, %h headers",
+      '%s\\n',
+    )
+    .option('--values <as>', 'with --json: text, json or base64', choice('text', 'json', 'base64'), 'text')
+    .option('--decode', 'print keys and values that have a schema as JSON (default, except with --json)')
+    .option('--no-decode', 'print their bytes')
+    .option(...SCHEMAS_TOPIC)
+    .option('--isolation <level>', 'read_uncommitted or read_committed', choice('read_uncommitted', 'read_committed'));
+}
+
+/**
+ * The process's own streams and signals. For commands that can stop in the middle, the first signal aborts and the
+ * second one ends the process.
+ */
+export function processEnvironment(): ClientEnvironment {
+  const controller = new AbortController();
+  const stop = (): void => controller.abort();
+  // The reader has closed the pipe (`samsa consume … | head`). This is not a failure.
+  process.stdout.on('error', (failure: NodeJS.ErrnoException) => {
+    // EIO: the terminal was closed.
+    if (failure.code !== 'EPIPE' && failure.code !== 'EIO') throw failure;
+    stop();
+  });
+  const signal = (): AbortSignal => {
+    for (const name of ['SIGINT', 'SIGTERM'] as const) process.once(name, stop);
+    // A closing terminal sends SIGHUP more than once.
+    process.on('SIGHUP', stop);
+    return controller.signal;
+  };
+  const printSignal = (): AbortSignal => {
+    watchOutputReader(process.stdout.fd, stop);
+    return signal();
+  };
+  const { env, stdin, stdout, stderr } = process;
+  return { env, stdin, stdout, stderr, signal, printSignal };
+}
+
+function choice(...allowed: readonly string[]): (text: string) => string {
+  return (text) => {
+    if (!allowed.includes(text)) throw new InvalidArgumentError(`'${text}' is not one of ${allowed.join(', ')}.`);
+    return text;
+  };
+}

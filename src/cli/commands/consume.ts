@@ -1,0 +1,183 @@
+/** `samsa consume` and `samsa tail`: print messages. */
+import { mayPass } from '../../client/cluster.ts';
+import { GroupConsumer } from '../../client/groups/group-consumer.ts';
+import type { ConsumedMessage } from '../../client/messages.ts';
+import { type OffsetSpec, resolveOffsets } from '../../client/offset-spec.ts';
+import { type Isolation, partitionName, type TopicPartition } from '../../client/offsets.ts';
+import { PartitionReader, type ReadBatch } from '../../client/partition-reader.ts';
+import type { ValueFormat } from '../../services/http/json-values.ts';
+import { toJsonMessage } from '../../services/http/messages.ts';
+import { messageFormat } from './message-format.ts';
+import { parseOffset } from './offset-argument.ts';
+import { Schemas } from './schemas.ts';
+import { type Session, UsageError } from './session.ts';
+
+export interface ConsumeFlags {
+  readonly offset?: string;
+  readonly partition?: readonly number[];
+  readonly count?: number;
+  readonly exitAtEnd?: boolean;
+  readonly format?: string;
+  readonly values?: ValueFormat;
+  /** Default: true, unless the output is JSON, which `samsa produce` copies byte for byte. */
+  readonly decode?: boolean;
+  readonly schemasTopic?: string;
+  readonly group?: string;
+  readonly isolation?: Isolation;
+}
+
+const DEFAULT_FORMAT = '%s\\n';
+
+/** Resolves with false when standard output was closed. */
+type Print = (messages: readonly ConsumedMessage[]) => Promise<boolean>;
+
+/** Prints messages until all are read (`--exit-at-end`), `--count` is reached, or the user stops it. */
+export async function consume(session: Session, topics: readonly string[], flags: ConsumeFlags): Promise<void> {
+  const print = printer(session, flags);
+  if (flags.group !== undefined) await consumeAsMember(session, topics, { ...flags, group: flags.group }, print);
+  else await consumePartitions(session, await partitionsOf(session, topics, flags), flags, print);
+}
+
+export interface TailFlags extends Omit<ConsumeFlags, 'offset' | 'group' | 'count'> {
+  readonly lines: number;
+  readonly follow: boolean;
+}
+
+/** Prints the last messages of each partition, then new ones. */
+export async function tail(session: Session, topics: readonly string[], flags: TailFlags): Promise<void> {
+  const options = { ...flags, offset: `-${flags.lines}`, exitAtEnd: !flags.follow };
+  await consume(session, topics, options);
+}
+
+async function partitionsOf(
+  { cluster }: Session,
+  topics: readonly string[],
+  { partition: wanted }: ConsumeFlags,
+): Promise<TopicPartition[]> {
+  const found: TopicPartition[] = [];
+  for (const topic of topics) {
+    const { partitions } = await cluster.topic(topic);
+    const indexes = partitions.map(({ partitionIndex }) => partitionIndex);
+    for (const partition of wanted ?? indexes) {
+      if (!indexes.includes(partition)) {
+        throw new UsageError(`${topic} has no partition ${partition}: it has 0 to ${indexes.length - 1}`);
+      }
+      found.push({ topic, partition });
+    }
+  }
+  return found;
+}
+
+async function consumePartitions(
+  session: Session,
+  partitions: readonly TopicPartition[],
+  flags: ConsumeFlags,
+  print: Print,
+): Promise<void> {
+  const { cluster } = session;
+  const start: OffsetSpec = parseOffset(flags.offset ?? 'earliest');
+  const isolation = flags.isolation ?? 'read_uncommitted';
+  const offsets = await resolveOffsets(cluster, partitions, start, isolation);
+  const reader = new PartitionReader(cluster, { isolation, offsetReset: 'earliest', ...patienceOf(session, flags) });
+  reader.assign(partitions.map((each) => ({ ...each, offset: offsets.get(partitionName(each))! })));
+  const signal = session.printSignal();
+  let left = flags.count ?? Number.POSITIVE_INFINITY;
+  while (!signal.aborted && left > 0 && reader.positions().length > 0) {
+    for (const batch of await reader.poll()) {
+      left = await printBatch(batch, left, print);
+      // Compares with the current end. As in kcat, `--exit-at-end` also reads messages that arrive meanwhile.
+      if (flags.exitAtEnd === true && batch.nextOffset >= batch.endOffset) reader.drop(batch);
+    }
+  }
+}
+
+/** With `--exit-at-end` the command must not wait for ever for a broker that has gone. */
+function patienceOf({ cluster }: Session, { exitAtEnd }: ConsumeFlags): { readonly patienceMs?: number } {
+  return exitAtEnd === true ? { patienceMs: cluster.config.apiTimeoutMs } : {};
+}
+
+async function consumeAsMember(
+  session: Session,
+  topics: readonly string[],
+  flags: ConsumeFlags & { readonly group: string },
+  print: Print,
+): Promise<void> {
+  const { cluster } = session;
+  if (flags.partition !== undefined) {
+    throw new UsageError('--partition cannot be used with --group: the group assigns the partitions');
+  }
+  const start = parseOffset(flags.offset ?? 'earliest');
+  if (start.kind !== 'earliest' && start.kind !== 'latest') {
+    throw new UsageError(
+      'a group begins at its committed offsets; --offset can only be earliest or latest, for partitions without one. ' +
+        'To change the offsets of a group, use samsa group reset.',
+    );
+  }
+  // Fails if the topic does not exist. A group member would wait for it.
+  for (const topic of topics) await cluster.topic(topic);
+  const isolation = flags.isolation ?? 'read_uncommitted';
+  const consumer = new GroupConsumer(cluster, {
+    groupId: flags.group,
+    topics,
+    isolation,
+    offsetReset: start.kind,
+    ...patienceOf(session, flags),
+  });
+  const signal = session.printSignal();
+  let left = flags.count ?? Number.POSITIVE_INFINITY;
+  try {
+    const atEnd = new Set<string>();
+    while (!signal.aborted && left > 0) {
+      const batches = await consumer.poll().catch((failure: unknown) => {
+        // Without `--exit-at-end` the command waits until the cluster is back. The reason was already printed.
+        if (flags.exitAtEnd === true || !mayPass(failure)) throw failure;
+        return [];
+      });
+      for (const batch of batches) {
+        left = await printBatch(batch, left, print, (offset) => consumer.seek(batch, offset));
+        if (batch.nextOffset >= batch.endOffset) atEnd.add(partitionName(batch));
+        else atEnd.delete(partitionName(batch));
+      }
+      const mine = consumer.assignment();
+      if (flags.exitAtEnd === true && mine.length > 0 && mine.every((each) => atEnd.has(partitionName(each)))) break;
+    }
+  } finally {
+    await consumer.close();
+  }
+}
+
+/**
+ * Prints at most `left` messages. Returns how many may still be printed, 0 when standard output was closed. Only
+ * printed messages count as read.
+ */
+async function printBatch(
+  { messages }: ReadBatch,
+  left: number,
+  print: Print,
+  seek?: (offset: number) => void,
+): Promise<number> {
+  const wanted = messages.slice(0, left);
+  const isRead = wanted.length === 0 || (await print(wanted));
+  const printed = isRead ? wanted.length : 0;
+  if (printed < messages.length) seek?.(messages[printed]!.offset);
+  return isRead ? left - printed : 0;
+}
+
+function printer(session: Session, flags: ConsumeFlags): Print {
+  const print = plainPrinter(session, flags);
+  if (!(flags.decode ?? !session.output.isJson)) return print;
+  const schemas = new Schemas(session.cluster, flags.schemasTopic);
+  return async (messages) => {
+    for await (const decoded of schemas.decode(messages)) if (!(await print(decoded))) return false;
+    return true;
+  };
+}
+
+function plainPrinter({ output }: Session, flags: ConsumeFlags): Print {
+  if (output.isJson) {
+    const values = flags.values ?? 'text';
+    return (messages) => output.raw(messages.map((message) => `${toJsonMessage(message, values)}\n`).join(''));
+  }
+  const format = messageFormat(flags.format ?? DEFAULT_FORMAT);
+  return (messages) => output.raw(Buffer.concat(messages.map(format)));
+}

@@ -1,0 +1,311 @@
+/**
+ * Finds out why a client cannot connect. Follows the steps of a Kafka client, first for the given address, then for
+ * every address that the brokers advertise, and says what to change where a step fails.
+ */
+
+import { sameClusterId } from '../../../protocol/cluster-id.ts';
+import { isRetriable, KafkaError } from '../../../protocol/errors.ts';
+import { produceRequest } from '../../../protocol/schema/00-produce.ts';
+import { metadataRequest, metadataResponse } from '../../../protocol/schema/03-metadata.ts';
+import { certificateFindings } from '../../admin/health/certificate-health.ts';
+import { quorumOrReason } from '../../admin/health/controllers.ts';
+import type { Finding } from '../../admin/health/finding.ts';
+import { askForLogDirs, logDirFindings, logDirSpaces } from '../../admin/health/log-dir-health.ts';
+import { machineFindings } from '../../admin/health/machine-health.ts';
+import { MIN_ISR, partitionFindings } from '../../admin/health/partition-health.ts';
+import { tierFindings } from '../../admin/tiers.ts';
+import {
+  certificateAdvice,
+  connectAdvice,
+  isCertificateError,
+  isLocal,
+  systemCode,
+  whatAnswered,
+} from '../../client/advice.ts';
+import { BrokerConnection, type ClientPorts } from '../../client/broker-connection.ts';
+import type { Address, ClientConfig } from '../../client/client-config.ts';
+import { Cluster } from '../../client/cluster.ts';
+import { topicConfigs } from '../../client/configs.ts';
+import { hostAndPort } from '../../common/net/address.ts';
+import { ClientSocket, ConnectionError } from '../../common/net/client-socket.ts';
+import type { Network } from '../../common/platform/network/network.ts';
+
+const METADATA = [metadataRequest, metadataResponse] as const;
+const PATIENCE_MS = 5_000;
+
+export interface DiagnosisPorts extends ClientPorts {
+  readonly network: Network;
+}
+
+/** Yields each finding as soon as it is known. */
+export async function* diagnose(
+  address: Address,
+  config: ClientConfig,
+  ports: DiagnosisPorts,
+): AsyncGenerator<Finding, void> {
+  const addresses = yield* resolve(address, ports);
+  if (addresses.length === 0) return;
+  if (!(yield* reach(address, config, ports))) return;
+  const connection = yield* speak(address, config, ports);
+  if (connection === undefined) return;
+  try {
+    yield* examineCluster(address, connection, config, ports);
+  } finally {
+    connection.close();
+  }
+}
+
+async function* resolve({ host }: Address, { network }: DiagnosisPorts): AsyncGenerator<Finding, readonly string[]> {
+  try {
+    const found = await network.lookup(host);
+    yield ok(found.includes(host) ? `${host} is an address` : `${host} resolves to ${found.join(', ')}`);
+    return found;
+  } catch (failure) {
+    yield {
+      status: 'problem',
+      text: `${host} does not resolve (${systemCode(failure) ?? failure})`,
+      advice: 'Correct the name, or add it to DNS or to the hosts file of this machine.',
+    };
+    return [];
+  }
+}
+
+/** Whether the address accepts connections. */
+async function* reach(address: Address, config: ClientConfig, ports: DiagnosisPorts): AsyncGenerator<Finding, boolean> {
+  try {
+    (await openSocket(address, config, ports)).close();
+    yield ok(`${text(address)} accepts connections`);
+    return true;
+  } catch (failure) {
+    yield { status: 'problem', text: sentence(failure), advice: connectAdvice(failure, address) };
+    return false;
+  }
+}
+
+/** Whether a Kafka broker answers with the configured security protocol. */
+async function* speak(
+  address: Address,
+  config: ClientConfig,
+  ports: DiagnosisPorts,
+): AsyncGenerator<Finding, BrokerConnection | undefined> {
+  try {
+    const connection = await BrokerConnection.open(address, config, ports);
+    const tls = config.tls === undefined ? 'without TLS' : 'over TLS';
+    const sasl = config.sasl === undefined ? '' : `, authenticated with ${config.sasl.mechanism}`;
+    yield ok(`${text(address)} speaks Kafka's protocol ${tls}${sasl}`);
+    return connection;
+  } catch (failure) {
+    if (failure instanceof KafkaError) {
+      yield { status: 'problem', text: `${failure.error}: ${failure.message}`, advice: saslAdvice(failure) };
+    } else if (config.tls !== undefined && isCertificateError(failure)) {
+      yield { status: 'problem', text: sentence(failure), advice: certificateAdvice(failure, address) };
+    } else if (config.tls === undefined && (await speaksTls(address, config, ports))) {
+      yield {
+        status: 'problem',
+        text: `${text(address)} wants TLS`,
+        advice: 'Set security.protocol=SSL (or SASL_SSL), and ssl.truststore.location to the certificate of its CA.',
+      };
+    } else if (config.tls !== undefined && (await speaksPlain(address, config, ports))) {
+      yield {
+        status: 'problem',
+        text: `${text(address)} speaks Kafka's protocol, but without TLS`,
+        advice: 'Set security.protocol=PLAINTEXT (or SASL_PLAINTEXT), or use the port of the TLS listener.',
+      };
+    } else {
+      yield { status: 'problem', text: sentence(failure), advice: whatAnswered(failure) };
+    }
+    return undefined;
+  }
+}
+
+async function* examineCluster(
+  address: Address,
+  connection: BrokerConnection,
+  config: ClientConfig,
+  ports: DiagnosisPorts,
+): AsyncGenerator<Finding, void> {
+  if (connection.versionOf(produceRequest) === undefined) {
+    yield {
+      status: 'problem',
+      text: `${text(address)} is the listener of a controller, which does not serve clients`,
+      advice: "Use a broker's listener (listeners= without those of controller.listener.names).",
+    };
+    return;
+  }
+  const metadata = await askMetadata(connection);
+  if (metadata instanceof Error) {
+    yield {
+      status: 'problem',
+      text: `the broker does not answer Metadata: ${sentence(metadata)}`,
+      advice: METADATA_ADVICE,
+    };
+    return;
+  }
+  const { clusterId, brokers, controllerId } = metadata;
+  yield ok(`cluster ${clusterId}, ${brokers.length} broker${brokers.length === 1 ? '' : 's'}`);
+  if (controllerId < 0) {
+    yield {
+      status: 'warning',
+      text: 'the cluster has no controller at the moment',
+      advice: 'Check the quorum with samsa cluster quorum.',
+    };
+  }
+  const reachable = new Set<number>();
+  for (const broker of brokers) {
+    if (yield* examineBroker(address, broker, clusterId, config, ports)) reachable.add(broker.nodeId);
+  }
+  const { topics } = metadata;
+  const minIsrs = await topicConfigs(
+    connection,
+    topics.flatMap(({ name }) => name ?? []),
+    MIN_ISR,
+  );
+  const live = new Set(brokers.map(({ nodeId }) => nodeId));
+  const findings = partitionFindings(topics, minIsrs, { live, registered: live });
+  // Without its broker, a partition is of no use to this client.
+  yield* reachable.size === brokers.length ? findings : findings.filter(({ status }) => status !== 'ok');
+  const cluster = new Cluster({ ...config, bootstrapServers: [address] }, ports);
+  try {
+    const { logDirs } = await askForLogDirs(cluster, reachable, { patienceMs: PATIENCE_MS, withSizes: false });
+    yield* logDirFindings(logDirSpaces(logDirs));
+    yield* await tierFindings(cluster, logDirs.keys());
+    yield* await certificateFindings(cluster, [...logDirs.keys()], PATIENCE_MS);
+    const hosts = new Map(brokers.map(({ nodeId, host }) => [nodeId, host]));
+    if (new Set(hosts.values()).size < 2 || reachable.size < brokers.length) return;
+    const quorum = await quorumOrReason(cluster, { live, registered: live }, PATIENCE_MS);
+    const voters = 'voterHosts' in quorum ? quorum.voterHosts : new Map();
+    yield* machineFindings({ brokers: hosts, voters }, topics, minIsrs);
+  } finally {
+    cluster.close();
+  }
+}
+
+/** Checks an advertised address. Most misconfigurations show here. */
+async function* examineBroker(
+  given: Address,
+  broker: { readonly nodeId: number; readonly host: string; readonly port: number },
+  clusterId: string | null,
+  config: ClientConfig,
+  ports: DiagnosisPorts,
+): AsyncGenerator<Finding, boolean> {
+  const { nodeId, host, port } = broker;
+  const advertised = { host, port };
+  const name = `broker ${nodeId} advertises ${text(advertised)}`;
+  const advise = (why: string): string =>
+    `${why} Set advertised.listeners of broker ${nodeId} to what this machine can reach, for instance ${text(given)}.`;
+  if (host === '0.0.0.0' || host === '::') {
+    yield { status: 'problem', text: name, advice: advise('Clients cannot connect to that address.') };
+    return false;
+  }
+  if (isLocal(host) && !isLocal(given.host)) {
+    yield {
+      status: 'problem',
+      text: `${name}, which is this machine itself, although you came through ${given.host}`,
+      advice: advise('Clients elsewhere would talk to themselves.'),
+    };
+    return false;
+  }
+  try {
+    await ports.network.lookup(host);
+  } catch (failure) {
+    yield {
+      status: 'problem',
+      text: `${name}, which does not resolve here (${systemCode(failure) ?? failure})`,
+      advice: advise('The name may exist only inside a container or another network.'),
+    };
+    return false;
+  }
+  let connection: BrokerConnection;
+  try {
+    connection = await BrokerConnection.open(advertised, config, ports);
+  } catch (failure) {
+    const why =
+      failure instanceof ConnectionError && !isCertificateError(failure)
+        ? connectAdvice(failure, advertised)
+        : certificateAdvice(failure, advertised);
+    yield { status: 'problem', text: `${name}, but ${sentence(failure)}`, advice: advise(why) };
+    return false;
+  }
+  try {
+    const answer = await askMetadata(connection);
+    if (answer instanceof Error) {
+      const problem = `${name}, which does not answer Metadata: ${sentence(answer)}`;
+      yield { status: 'problem', text: problem, advice: METADATA_ADVICE };
+      return false;
+    }
+    if (!sameClusterId(answer.clusterId ?? '', clusterId ?? '')) {
+      yield {
+        status: 'problem',
+        text: `${name}, where another cluster answers (${answer.clusterId})`,
+        advice: advise('From this machine, the address leads to another cluster.'),
+      };
+      return false;
+    }
+    yield ok(`${name}, which answers`);
+    return true;
+  } finally {
+    connection.close();
+  }
+}
+
+const METADATA_ADVICE = 'A listener with SASL closes the connection here: set security.protocol and sasl.* for it.';
+
+async function askMetadata(connection: BrokerConnection) {
+  try {
+    return await connection.send(METADATA, { topics: null, allowAutoTopicCreation: false });
+  } catch (failure) {
+    return failure instanceof Error ? failure : new Error(String(failure));
+  }
+}
+
+function openSocket(address: Address, config: ClientConfig, { clock, network }: DiagnosisPorts): Promise<ClientSocket> {
+  const { connectTimeoutMs } = config;
+  return ClientSocket.connect({ ...address, clock, network, connectTimeoutMs, maxFrameBytes: 1 });
+}
+
+async function speaksTls(address: Address, config: ClientConfig, { clock, network }: DiagnosisPorts): Promise<boolean> {
+  try {
+    const { connectTimeoutMs } = config;
+    const tls = { verifiesHostName: false };
+    (await ClientSocket.connect({ ...address, tls, clock, network, connectTimeoutMs, maxFrameBytes: 1 })).close();
+    return true;
+  } catch (failure) {
+    return isCertificateError(failure);
+  }
+}
+
+async function speaksPlain(address: Address, config: ClientConfig, ports: ClientPorts): Promise<boolean> {
+  try {
+    (await BrokerConnection.open(address, { ...config, tls: undefined, sasl: undefined }, ports)).close();
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+function saslAdvice({ error }: KafkaError): string {
+  switch (error) {
+    case 'SASL_AUTHENTICATION_FAILED':
+      return 'Correct username and password in sasl.jaas.config, or make the user: samsa user add NAME.';
+    case 'UNSUPPORTED_SASL_MECHANISM':
+      return 'Set sasl.mechanism to one that is offered, or enable it on the broker (sasl.enabled.mechanisms).';
+    case 'ILLEGAL_SASL_STATE':
+    case 'UNSUPPORTED_VERSION':
+      return 'This listener does not ask for SASL: set security.protocol=PLAINTEXT or SSL, or use another port.';
+    default:
+      return isRetriable(error) ? 'Try again in a moment.' : "Check the broker's log for the reason.";
+  }
+}
+
+function ok(said: string): Finding {
+  return { status: 'ok', text: said };
+}
+
+function text({ host, port }: Address): string {
+  return hostAndPort(host, port);
+}
+
+function sentence(failure: unknown): string {
+  if (!(failure instanceof Error)) return String(failure);
+  return failure.cause instanceof Error ? `${failure.message} (${failure.cause.message})` : failure.message;
+}

@@ -1,0 +1,46 @@
+/** `samsa doctor HOST:PORT`: finds out why a client cannot connect, and says what to change. */
+
+import type { Finding } from '../../admin/health/finding.ts';
+import { ClientConfigError, parseAddress } from '../../client/client-config.ts';
+import { SystemClock } from '../../common/platform/clock.ts';
+import { nodeNetwork } from '../../common/platform/network/node-network.ts';
+import { systemRandom } from '../../common/platform/random.ts';
+import { ExitCode } from '../exit-code.ts';
+import { diagnose } from './diagnosis.ts';
+import { Output } from './output.ts';
+import { type ClientEnvironment, type ClientFlags, loadClientConfig, UsageError } from './session.ts';
+
+const PATIENCE_MS = 10_000;
+
+/** Resolves with the exit code: 0 without problems, 1 with problems, 2 for wrong arguments. */
+export async function doctor(
+  addressText: string | undefined,
+  flags: ClientFlags,
+  environment: ClientEnvironment,
+): Promise<number> {
+  const output = new Output(environment.stdout, flags.json === true);
+  const findings: Finding[] = [];
+  try {
+    const config = await loadClientConfig(flags, environment.env);
+    const address = addressText === undefined ? config.bootstrapServers[0]! : parseAddress(addressText);
+    const requestTimeoutMs = Math.min(config.requestTimeoutMs, PATIENCE_MS);
+    for await (const finding of diagnose(
+      address,
+      { ...config, requestTimeoutMs },
+      {
+        clock: new SystemClock(),
+        random: systemRandom,
+        network: nodeNetwork,
+      },
+    )) {
+      findings.push(finding);
+      output.finding(finding);
+    }
+  } catch (failure) {
+    if (!(failure instanceof ClientConfigError || failure instanceof UsageError)) throw failure;
+    environment.stderr.write(`samsa: ${failure.message}\n`);
+    return ExitCode.USAGE;
+  }
+  output.json(findings);
+  return findings.some(({ status }) => status === 'problem') ? ExitCode.FAILED : ExitCode.OK;
+}

@@ -1,0 +1,141 @@
+/** `samsa group`: list, describe, delete, reset. */
+
+import { count } from '../../admin/health/finding.ts';
+import type { Member } from '../../client/groups/descriptions.ts';
+import {
+  deleteGroup,
+  findGroup,
+  type Lag,
+  lagsOf,
+  listGroups as listGroupsOf,
+  totalLag,
+} from '../../client/groups/groups.ts';
+import { formatPartitions } from '../../client/groups/partition-ranges.ts';
+import { moveOffsets, planReset } from '../../client/groups/reset-offsets.ts';
+import { describeQueue, type QueueState } from '../../client/share/queue-state.ts';
+import { parseOffset } from './offset-argument.ts';
+import { byText, type Output } from './output.ts';
+import type { Session } from './session.ts';
+
+const MOST_FAILING = 5;
+
+export interface ListFlags {
+  readonly type?: readonly string[];
+  readonly state?: readonly string[];
+}
+
+export async function listGroups({ cluster, output }: Session, flags: ListFlags): Promise<void> {
+  const passes = (wanted: readonly string[] | undefined, value: string): boolean =>
+    wanted?.some((each) => each.toLowerCase() === value.toLowerCase()) ?? true;
+  const rows = (await listGroupsOf(cluster))
+    .filter(({ type, state }) => passes(flags.type, type) && passes(flags.state, state))
+    .map(({ groupId: group, type, protocolType: protocol, state, coordinator }) => ({
+      group,
+      type,
+      protocol,
+      state,
+      coordinator,
+    }));
+  output.table(rows.sort(byText('group')), ['group', 'type', 'protocol', 'state', 'coordinator']);
+}
+
+export async function describeGroups(session: Session, groupIds: readonly string[]): Promise<void> {
+  const { cluster, output } = session;
+  const described = [];
+  for (const groupId of groupIds) {
+    const group = await findGroup(cluster, groupId);
+    const offsets = (await lagsOf(cluster, group)).map(({ member, ...lag }) => ({
+      ...lag,
+      member: member?.memberId ?? null,
+      host: member?.host ?? null,
+    }));
+    const { type, state, epoch, assignor, members } = group;
+    const queue = type === 'share' ? await describeQueue(cluster, groupId) : undefined;
+    described.push({ group: groupId, type, state, epoch, assignor, members, offsets, queue });
+  }
+  output.json(described);
+  if (output.isJson) return;
+  for (const { group, type, state, epoch, members, offsets, queue } of described) {
+    const facts = [type, state, ...(epoch === null ? [] : [`epoch ${epoch}`]), count(members.length, 'member')];
+    output.line(`${output.style('bold', group)}  ${facts.join('  ')}  lag ${lagText(offsets)}`);
+    if (queue !== undefined && offsets.length > 0) printQueue(output, queue);
+    else if (offsets.length > 0) {
+      output.table(offsets, ['topic', 'partition', 'offset', 'end', 'lag', 'member', 'host']);
+    } else output.line('  no offsets');
+    if (members.length > 0) printMembers(output, members);
+  }
+}
+
+function lagText(offsets: readonly Pick<Lag, 'offset' | 'lag'>[]): string {
+  const known = offsets.filter(({ lag }) => lag !== null);
+  const unknown = offsets.length - known.length;
+  const uncommitted = known.filter(({ offset, lag }) => offset === null && lag !== 0).length;
+  const notes = [
+    ...(unknown > 0 ? [`unknown in ${count(unknown, 'partition')}`] : []),
+    ...(uncommitted > 0
+      ? [`${count(uncommitted, 'partition')} without a committed offset counted from the start`]
+      : []),
+  ];
+  return `${unknown > 0 ? 'at least ' : ''}${totalLag(known) ?? 0}${notes.length > 0 ? ` (${notes.join('; ')})` : ''}`;
+}
+
+/** Apache Kafka does not tell what is in flight, and counts it as waiting. */
+function printQueue(output: Output, { partitions, deliveredOften, deadLetterTopic, deadLetters }: QueueState): void {
+  const rows = partitions.map(({ inFlight, ...rest }) => ({ ...rest, 'in-flight': inFlight }));
+  output.table(rows, ['topic', 'partition', 'offset', 'waiting', 'in-flight', 'retrying']);
+  for (const { topic, partition, offset, deliveryCount } of deliveredOften.slice(0, MOST_FAILING)) {
+    output.line(`offset ${offset} of ${topic}-${partition} is not done after ${count(deliveryCount, 'attempt')}`);
+  }
+  if (deadLetters !== null) output.line(`${count(deadLetters, 'dead letter')} in ${deadLetterTopic}`);
+}
+
+/** Leaves out the columns that are empty for all members, such as tasks outside of streams groups. */
+function printMembers(output: Output, members: readonly Member[]): void {
+  const rows = members.map(({ memberId, instanceId, clientId, epoch, partitions, target, tasks }) => {
+    const [now, later] = [formatPartitions(partitions), formatPartitions(target ?? partitions)];
+    return {
+      member: memberId,
+      instance: instanceId,
+      client: clientId,
+      epoch,
+      partitions: now || 'none',
+      target: later === now ? null : later || 'none',
+      active: tasks?.active.join(',') || null,
+      standby: tasks?.standby.join(',') || null,
+      warmup: tasks?.warmup.join(',') || null,
+    };
+  });
+  const filled = new Set(
+    rows.flatMap((row) => Object.entries(row).flatMap(([name, cell]) => (cell === null ? [] : [name]))),
+  );
+  output.line();
+  output.table(
+    rows,
+    Object.keys(rows[0]!).filter((name) => filled.has(name)),
+  );
+}
+
+export async function deleteGroups({ cluster, output }: Session, groupIds: readonly string[]): Promise<void> {
+  for (const groupId of groupIds) {
+    await deleteGroup(cluster, groupId);
+    output.line(`${groupId} deleted`);
+  }
+  output.json(groupIds.map((group) => ({ group, deleted: true })));
+}
+
+export interface ResetFlags {
+  /** earliest, latest, an offset, −N from the end, or a time. */
+  readonly to: string;
+  readonly topic?: readonly string[];
+  readonly dryRun?: boolean;
+}
+
+export async function resetGroup({ cluster, output }: Session, groupId: string, flags: ResetFlags): Promise<void> {
+  const moves = await planReset(cluster, groupId, parseOffset(flags.to), { topics: flags.topic });
+  if (flags.dryRun !== true) await moveOffsets(cluster, groupId, moves);
+  output.table(
+    moves.map((move) => ({ ...move })),
+    ['topic', 'partition', 'from', 'to'],
+  );
+  if (flags.dryRun === true) output.line('nothing was changed (--dry-run)');
+}

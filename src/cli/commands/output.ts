@@ -1,0 +1,89 @@
+/** Prints results as aligned columns for people, with colours on a terminal, or as JSON for programs. Control characters are escaped. */
+import { styleText } from 'node:util';
+import type { Finding } from '../../admin/health/finding.ts';
+import { printable, printableLine } from '../../common/platform/printable.ts';
+import { systemRandom } from '../../common/platform/random.ts';
+
+export interface OutputStream {
+  readonly isTTY?: boolean;
+  hasColors?(): boolean;
+  /** `done` is called when the text was written or cannot be written. */
+  write(text: string | Uint8Array, done?: (failure?: Error | null) => void): unknown;
+}
+
+export type Cell = string | number | boolean | null;
+export type Row = Readonly<Record<string, Cell>>;
+type Style = Parameters<typeof styleText>[0];
+
+const MARKS = { ok: ['green', '✓'], warning: ['yellow', '!'], problem: ['red', '✗'] } as const;
+
+export class Output {
+  readonly isJson: boolean;
+  readonly #stream: OutputStream;
+  readonly #hasColors: boolean;
+  /** Stands for the ESC of our own colours until `line` has escaped all others. Data cannot guess it. */
+  readonly #ownEscape = systemRandom.bytes(16).toString('hex');
+
+  constructor(stream: OutputStream, isJson: boolean) {
+    this.#stream = stream;
+    this.isJson = isJson;
+    this.#hasColors = !isJson && stream.isTTY === true && (stream.hasColors?.() ?? false);
+  }
+
+  /** `text` in colour if the terminal supports it. Print the result with `line`. */
+  style(style: Style, text: string): string {
+    return this.#hasColors ? styleText(style, printableLine(text)).replaceAll('\x1b', this.#ownEscape) : text;
+  }
+
+  /** Prints a line, except in JSON mode. */
+  line(text = ''): void {
+    if (!this.isJson) this.#stream.write(`${printableLine(text).replaceAll(this.#ownEscape, '\x1b')}\n`);
+  }
+
+  /** Prints what is well or wrong, and what to do, except in JSON mode. */
+  finding({ status, text, advice }: Finding): void {
+    const [color, mark] = MARKS[status];
+    this.line(`${this.style(color, mark)} ${text}`);
+    if (advice !== undefined) this.line(`  → ${advice}`);
+  }
+
+  /** Prints a value, only in JSON mode. */
+  json(value: unknown): void {
+    if (this.isJson) this.#stream.write(`${printable(JSON.stringify(value, null, 2))}\n`);
+  }
+
+  /** Writes bytes in both modes, unchanged unless they go to a terminal. Resolves with false when standard output was closed. */
+  raw(bytes: string | Uint8Array): Promise<boolean> {
+    const shown = this.#stream.isTTY === true ? printable(Buffer.from(bytes).toString()) : bytes;
+    return new Promise((resolve) => {
+      this.#stream.write(shown, (failure) => resolve(failure === undefined || failure === null));
+    });
+  }
+
+  /** Prints rows below a heading, with numbers aligned right. In JSON mode prints a list of objects. */
+  table(rows: readonly Row[], columns: readonly string[]): void {
+    if (this.isJson) {
+      this.json(rows);
+      return;
+    }
+    const text = (cell: Cell | undefined): string =>
+      cell === null || cell === undefined ? '-' : printableLine(String(cell));
+    const widths = columns.map((column) => Math.max(column.length, ...rows.map((row) => text(row[column]).length)));
+    const isNumeric = columns.map((column) => rows.every((row) => typeof row[column] !== 'string'));
+    const format = (cells: readonly string[]): string =>
+      cells
+        .map((cell, at) => (isNumeric[at] ? cell.padStart(widths[at]!) : cell.padEnd(widths[at]!)))
+        .join('  ')
+        .trimEnd();
+    this.line(this.style('bold', format(columns.map((column) => column.toUpperCase()))));
+    for (const row of rows) this.line(format(columns.map((column) => text(row[column]))));
+  }
+}
+
+/** Compares rows by the bytes of a column, so that the order does not depend on the locale. */
+export function byText<K extends string>(column: K) {
+  return (a: Readonly<Record<K, unknown>>, b: Readonly<Record<K, unknown>>): number => {
+    const [x, y] = [String(a[column]), String(b[column])];
+    return x < y ? -1 : x > y ? 1 : 0;
+  };
+}

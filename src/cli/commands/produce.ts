@@ -1,0 +1,175 @@
+/** `samsa produce`: sends lines or JSON from standard input. */
+import { isUtf8 } from 'node:buffer';
+import { addAbortSignal, Readable } from 'node:stream';
+import { Ajv } from 'ajv';
+import { KafkaError } from '../../../protocol/errors.ts';
+import type { CompressionType } from '../../../protocol/records/compression.ts';
+import type { Message } from '../../client/messages.ts';
+import { Producer } from '../../client/producer.ts';
+import { keepText } from '../../services/http/json-text.ts';
+import { isJsonValue } from '../../services/http/json-values.ts';
+import { type JsonRecord, toMessage } from '../../services/http/messages.ts';
+import { bytes as bytesSchema, headers as headersSchema } from '../../services/http/open-api/schemas.ts';
+import { unescaped } from './message-format.ts';
+import { type SchemaFlags, Schemas } from './schemas.ts';
+import { parseAssignment, type Session, UsageError } from './session.ts';
+
+export interface ProduceFlags extends SchemaFlags {
+  readonly partition?: number;
+  readonly key?: string;
+  readonly keyDelimiter?: string;
+  readonly delimiter?: string;
+  readonly header?: readonly string[];
+  readonly compression?: CompressionType;
+  readonly acks?: string;
+  readonly emptyAsNull?: boolean;
+}
+
+const BATCH_MESSAGES = 10_000;
+const BATCH_BYTES = 4 * 1024 * 1024;
+
+/** Each line is a message. With `--json`, lines have the format of `samsa consume --json`. */
+export async function produce(session: Session, topic: string, flags: ProduceFlags): Promise<void> {
+  const { cluster, output, stdin } = session;
+  const acks = parseAcks(flags.acks ?? 'all');
+  const delimiter = delimiterBytes(flags.delimiter ?? '\\n', '--delimiter');
+  const producer = new Producer(cluster, { acks, compression: flags.compression ?? 'none' });
+  // Report an unavailable topic before the user types anything.
+  await cluster.topic(topic, true);
+  const parse = output.isJson ? jsonMessage(flags) : textMessage(flags);
+  const encode = await new Schemas(cluster, flags.schemasTopic).encoder(flags);
+  let written = 0;
+  for await (const lines of batchesOf(stdin, delimiter, session.signal())) {
+    const parsed = lines.map((line, at) => parse(line, written + at + 1));
+    const messages = await encode(parsed, written + 1);
+    const outcomes = await producer.send(topic, messages);
+    const failed = outcomes.find(({ error }) => error !== null);
+    written += outcomes.filter(({ error }) => error === null).length;
+    if (failed?.error) {
+      throw new KafkaError(failed.error.error, `${failed.error.message}; ${written} messages were written before`);
+    }
+  }
+  output.json({ topic, written });
+}
+
+function parseAcks(text: string): 1 | -1 {
+  if (text === 'all' || text === '-1') return -1;
+  if (text === '1') return 1;
+  throw new UsageError(`--acks ${text} is not known: write all or 1`);
+}
+
+function delimiterBytes(text: string, flag: string): Buffer {
+  if (text === '') throw new UsageError(`${flag} may not be empty`);
+  return unescaped(text);
+}
+
+function textMessage(flags: ProduceFlags): (line: Buffer) => Message {
+  const { partition, key, emptyAsNull = false } = flags;
+  const keyDelimiter =
+    flags.keyDelimiter === undefined ? undefined : delimiterBytes(flags.keyDelimiter, '--key-delimiter');
+  const headers = (flags.header ?? []).map(parseAssignment).map(([name, value]) => ({ key: name, value }));
+  const orNull = (bytes: Buffer): Buffer | null => (emptyAsNull && bytes.length === 0 ? null : bytes);
+  return (line) => {
+    const at = keyDelimiter === undefined ? -1 : line.indexOf(keyDelimiter);
+    if (at < 0) return { key: key ?? null, value: orNull(line), headers, partition };
+    return {
+      key: orNull(line.subarray(0, at)),
+      value: orNull(line.subarray(at + keyDelimiter!.length)),
+      headers,
+      partition,
+    };
+  };
+}
+
+/** Ignores partition and offset of the message, which belong to the cluster it came from. */
+function jsonMessage(flags: ProduceFlags): (line: Buffer, number: number) => Message {
+  const { partition, key: givenKey, keyDelimiter, header, emptyAsNull } = flags;
+  if ([givenKey, keyDelimiter, header, emptyAsNull].some((flag) => flag !== undefined)) {
+    throw new UsageError(
+      '--key, --key-delimiter, --header and --empty-as-null cannot be used with --json: put the values into each line',
+    );
+  }
+  return (line, number) => {
+    const where = `line ${number}`;
+    const { key, value, headers, timestamp, keySchema, valueSchema } = parseJson(line, where);
+    if (keySchema && flags.keySchema === undefined) throw lacksSchema(where, 'key', `--key-schema ${keySchema.id}`);
+    if (valueSchema && flags.schema === undefined) throw lacksSchema(where, 'value', `--schema ${valueSchema.id}`);
+    return toMessage({ key, value, headers, timestamp, partition }, `${where}: `);
+  };
+}
+
+/** Writing the decoded JSON would silently replace Avro or Protobuf by text. */
+function lacksSchema(where: string, part: string, flag: string): UsageError {
+  const advice = `add ${flag} to encode it again, or copy the bytes with samsa consume --json, without --decode`;
+  return new UsageError(`${where} has a ${part} that was decoded with a schema: ${advice}`);
+}
+
+/** The schemas are those with which `samsa consume --json --decode` has decoded the message. */
+type JsonLine = JsonRecord & { readonly [Key in 'keySchema' | 'valueSchema']?: { readonly id: number } };
+
+const usedSchema = { type: 'object', properties: { id: { type: 'integer' } }, required: ['id'] };
+/** The properties that `samsa consume --json` prints. */
+const PROPERTIES = ['key', 'value', 'headers', 'timestamp', 'topic', 'partition', 'offset', 'keySchema', 'valueSchema'];
+const ajv = new Ajv({ strict: false });
+const isMessage = ajv.compile<JsonLine>({
+  type: 'object',
+  properties: {
+    key: bytesSchema,
+    value: bytesSchema,
+    headers: headersSchema,
+    timestamp: { type: 'integer', minimum: -1, maximum: Number.MAX_SAFE_INTEGER },
+    keySchema: usedSchema,
+    valueSchema: usedSchema,
+  },
+});
+
+function parseJson(line: Buffer, where: string): JsonLine {
+  if (!isUtf8(line)) throw new UsageError(`${where} is not UTF-8; write bytes as {"base64": …}`);
+  let value: unknown;
+  try {
+    const text = line.toString();
+    value = keepText(JSON.parse(text), text, isJsonValue);
+  } catch (cause) {
+    throw new UsageError(`${where} is not JSON: ${cause instanceof Error ? cause.message : cause}`, { cause });
+  }
+  if (isMessage(value)) {
+    // A misspelled `value` would write a tombstone.
+    const unknown = Object.keys(value).find((name) => !PROPERTIES.includes(name));
+    if (unknown === undefined) return value;
+    throw new UsageError(`${where} has the unknown property ${unknown}; a message has ${PROPERTIES.join(', ')}`);
+  }
+  const why = ajv.errorsText(isMessage.errors, { dataVar: 'the message' });
+  throw new UsageError(`${where}: ${why}; write {"key": …, "value": …}, each as text or as {"json": …}`);
+}
+
+/**
+ * Splits the input at the delimiter. Yields all complete messages that have arrived. The last one needs no delimiter.
+ */
+async function* batchesOf(
+  stdin: NodeJS.ReadableStream,
+  delimiter: Buffer,
+  signal: AbortSignal,
+): AsyncGenerator<Buffer[]> {
+  // An abort ends the input, even while the user is typing a line.
+  if (stdin instanceof Readable) addAbortSignal(signal, stdin);
+  let rest: Buffer = Buffer.alloc(0);
+  for await (const chunk of stdin) {
+    if (signal.aborted) return;
+    rest = Buffer.concat([rest, Buffer.from(chunk as Buffer)]);
+    let lines: Buffer[] = [];
+    let bytes = 0;
+    let start = 0;
+    for (let end = rest.indexOf(delimiter); end >= 0; end = rest.indexOf(delimiter, start)) {
+      lines.push(rest.subarray(start, end));
+      bytes += end - start;
+      start = end + delimiter.length;
+      if (lines.length < BATCH_MESSAGES && bytes < BATCH_BYTES) continue;
+      yield lines;
+      lines = [];
+      bytes = 0;
+    }
+    rest = rest.subarray(start);
+    if (lines.length > 0) yield lines;
+  }
+  if (rest.length > 0 && !signal.aborted) yield [rest];
+}

@@ -1,0 +1,90 @@
+/** Keys and values with schemas. The command line reads the registry's topic itself, so it needs no URL, also with Apache Kafka. */
+
+import { SCHEMAS_TOPIC } from '../../broker/config/system-topics.ts';
+import type { Cluster } from '../../client/cluster.ts';
+import type { ConsumedMessage, Message } from '../../client/messages.ts';
+import { Scheduler } from '../../common/async/scheduler.ts';
+import { silentLogger } from '../../common/platform/logging/logger.ts';
+import { DefaultSandbox } from '../../common/platform/workers/default-sandbox.ts';
+import type { SchemaRegistry } from '../../services/schema-registry/registry.ts';
+import type { SchemaChoice } from '../../services/schema-registry/values.ts';
+import { type DecodedMessage, mayHaveSchema } from '../../services/schema-registry/wire.ts';
+import { UsageError } from './session.ts';
+
+export interface SchemaFlags {
+  /** A subject, `SUBJECT@VERSION`, or an id. */
+  readonly schema?: string;
+  readonly keySchema?: string;
+  readonly protoMessage?: string;
+  readonly schemasTopic?: string;
+}
+
+/** The text that is decoded before it is printed, and the largest value. */
+const PIECE_BYTES = 8 * 1024 * 1024;
+/** For the messages of one produce call. */
+const MAX_ENCODED_BYTES = 16 * PIECE_BYTES;
+/** Values may be larger than on a broker, and nobody else is waiting. */
+const TASK_OPTIONS = { owner: 'cli', timeoutMs: 30_000 };
+
+export class Schemas {
+  readonly #cluster: Cluster;
+  readonly #topic: string;
+  readonly #scheduler: Scheduler;
+  #registry: SchemaRegistry | undefined;
+
+  constructor(cluster: Cluster, topic = SCHEMAS_TOPIC) {
+    this.#cluster = cluster;
+    this.#topic = topic;
+    this.#scheduler = new Scheduler(cluster.ports.clock);
+  }
+
+  /** Yields all messages in pieces, with JSON text in place of what has a schema. */
+  async *decode(messages: readonly ConsumedMessage[]): AsyncGenerator<readonly DecodedMessage[]> {
+    if (!messages.some(mayHaveSchema)) return yield messages;
+    const { decodeMessages } = await import('../../services/schema-registry/load.ts');
+    const registry = await this.#loaded();
+    for (let rest = messages; rest.length > 0; ) {
+      const decoded = await decodeMessages(registry, this.#cluster, rest, TASK_OPTIONS, PIECE_BYTES);
+      yield decoded;
+      rest = rest.slice(decoded.length);
+    }
+  }
+
+  /** A function that encodes the messages from a line on. Rejects at once if a schema does not exist. */
+  async encoder(flags: SchemaFlags): Promise<(messages: Message[], firstLine: number) => Promise<Message[]>> {
+    const { schema, keySchema, protoMessage: message } = flags;
+    if (schema === undefined && message !== undefined) throw new UsageError('--proto-message needs --schema');
+    if (schema === undefined && keySchema === undefined) return async (messages) => messages;
+    const choices = {
+      keySchema: keySchema === undefined ? undefined : choiceOf(keySchema),
+      valueSchema: schema === undefined ? undefined : { ...choiceOf(schema), message },
+    };
+    const { SchemaValues } = await import('../../services/schema-registry/load.ts');
+    const values = await SchemaValues.read(await this.#loaded(), this.#cluster, TASK_OPTIONS);
+    const encode = (messages: Message[], firstLine: number) =>
+      values.encodeAll(messages, choices, {
+        maxBytes: MAX_ENCODED_BYTES,
+        where: (at) => `line ${firstLine + at}: the `,
+      });
+    await encode([], 1);
+    return encode;
+  }
+
+  async #loaded(): Promise<SchemaRegistry> {
+    const loaded = await import('../../services/schema-registry/load.ts');
+    // Idle threads do not keep the process alive, so the sandbox needs no closing.
+    this.#registry ??= new loaded.SchemaRegistry(
+      this.#topic,
+      this.#scheduler,
+      new DefaultSandbox(silentLogger),
+      PIECE_BYTES,
+    );
+    return this.#registry;
+  }
+}
+
+function choiceOf(text: string): SchemaChoice {
+  if (/^\d+$/.test(text)) return { id: Number(text) };
+  const [, subject, version] = /^(.+)@(\d+)$/.exec(text) ?? [];
+  return subject === undefined ? { subject: text } : { subject, version: Number(version) };
+}

@@ -1,0 +1,124 @@
+/** The common part of all commands that talk to a cluster: configuration, connections and errors. */
+import { readFileSync } from 'node:fs';
+import { KafkaError } from '../../../protocol/errors.ts';
+import { parsePropertiesFile } from '../../broker/config/sources/properties-file.ts';
+import { type ClientConfig, ClientConfigError, clientConfig } from '../../client/client-config.ts';
+import { Cluster } from '../../client/cluster.ts';
+import { ConnectionError } from '../../common/net/client-socket.ts';
+import { SystemClock } from '../../common/platform/clock.ts';
+import { printable } from '../../common/platform/printable.ts';
+import { systemRandom } from '../../common/platform/random.ts';
+import { ExitCode } from '../exit-code.ts';
+import { sentence } from '../sentence.ts';
+import { withStoresAsPem } from './java-stores.ts';
+import { Output, type OutputStream } from './output.ts';
+
+/** The flags that all these commands share. */
+export interface ClientFlags {
+  readonly bootstrapServer?: string;
+  readonly commandConfig?: string;
+  readonly set?: readonly string[];
+  readonly json?: boolean;
+}
+
+export interface ClientEnvironment {
+  readonly env: NodeJS.ProcessEnv;
+  readonly stdin: NodeJS.ReadableStream & { readonly isTTY?: boolean };
+  readonly stdout: OutputStream;
+  readonly stderr: { write(text: string): unknown };
+  /**
+   * Aborted by SIGINT, SIGTERM and SIGHUP. For commands that can stop in the middle. Until a command calls this, a
+   * signal ends the process.
+   */
+  readonly signal: () => AbortSignal;
+  /** As `signal`, but also aborted when standard output was closed. For commands that only print. */
+  readonly printSignal: () => AbortSignal;
+}
+
+export interface Session extends ClientEnvironment {
+  readonly cluster: Cluster;
+  readonly output: Output;
+}
+
+/** Wrong arguments. The message says what to write instead. */
+export class UsageError extends Error {
+  override readonly name = 'UsageError';
+}
+
+/** Runs a command against the cluster that the flags name. Resolves with the exit code. */
+export async function withCluster(
+  flags: ClientFlags,
+  environment: ClientEnvironment,
+  work: (session: Session) => Promise<unknown>,
+): Promise<number> {
+  let cluster: Cluster | undefined;
+  // Errors quote names and messages that come from the cluster.
+  const stderr = { write: (text: string) => environment.stderr.write(printable(text)) };
+  try {
+    cluster = new Cluster(await loadClientConfig(flags, environment.env), {
+      clock: new SystemClock(),
+      random: systemRandom,
+      onTrouble: (failure) => void stderr.write(`samsa: still trying: ${explain(failure).text}\n`),
+    });
+    const output = new Output(environment.stdout, flags.json === true);
+    const code = await work({ ...environment, stderr, cluster, output });
+    return typeof code === 'number' ? code : ExitCode.OK;
+  } catch (failure) {
+    // The user stopped the command.
+    if (failure instanceof Error && failure.name === 'AbortError') return ExitCode.OK;
+    const { text, code } = explain(failure);
+    stderr.write(`samsa: ${text}\n`);
+    return code;
+  } finally {
+    cluster?.close();
+  }
+}
+
+/** Throws `ClientConfigError` or `UsageError` with a message that says what to write instead. */
+export async function loadClientConfig(flags: ClientFlags, env: NodeJS.ProcessEnv): Promise<ClientConfig> {
+  return clientConfig(await withStoresAsPem(clientProperties(flags, env)), readText);
+}
+
+/** Flags win over the environment, which wins over the file. */
+function clientProperties(flags: ClientFlags, env: NodeJS.ProcessEnv): Map<string, string> {
+  const file = flags.commandConfig;
+  const properties = new Map(file === undefined ? [] : parsePropertiesFile(readBytes(file), file).entries);
+  if (env.SAMSA_BOOTSTRAP_SERVER !== undefined) properties.set('bootstrap.servers', env.SAMSA_BOOTSTRAP_SERVER);
+  for (const [key, value] of (flags.set ?? []).map(parseAssignment)) properties.set(key, value);
+  if (flags.bootstrapServer !== undefined) properties.set('bootstrap.servers', flags.bootstrapServer);
+  return properties;
+}
+
+/** Parses `key=value`. The value may contain equals signs. */
+export function parseAssignment(text: string): [key: string, value: string] {
+  const at = text.indexOf('=');
+  if (at < 1) throw new UsageError(`'${text}' is not of the form key=value`);
+  return [text.slice(0, at), text.slice(at + 1)];
+}
+
+export function readText(path: string): string {
+  return readBytes(path).toString();
+}
+
+function readBytes(path: string): Buffer {
+  try {
+    return readFileSync(path);
+  } catch (cause) {
+    throw new UsageError(`${path} cannot be read: ${cause instanceof Error ? cause.message : cause}`, { cause });
+  }
+}
+
+function explain(failure: unknown): { text: string; code: number } {
+  if (failure instanceof UsageError || failure instanceof ClientConfigError) {
+    return { text: failure.message, code: ExitCode.USAGE };
+  }
+  if (failure instanceof KafkaError) return { text: `${failure.error}: ${failure.message}`, code: ExitCode.FAILED };
+  if (failure instanceof ConnectionError) {
+    const why = failure.cause instanceof Error ? `: ${failure.cause.message}` : '';
+    const hint = 'Is a broker running there? `samsa doctor HOST:PORT` finds out more.';
+    return { text: `${failure.message}${why}. ${hint}`, code: ExitCode.FAILED };
+  }
+  const { text, isOurBug } = sentence(failure);
+  const stack = isOurBug && failure instanceof Error ? `\n${failure.stack}` : '';
+  return { text: `${text}${stack}`, code: ExitCode.FAILED };
+}

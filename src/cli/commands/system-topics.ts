@@ -1,0 +1,32 @@
+import { KafkaError } from '../../../protocol/errors.ts';
+import { SCHEMAS_TOPIC, SystemTopics } from '../../broker/config/system-topics.ts';
+import type { Cluster } from '../../client/cluster.ts';
+import { ConfigResourceType, describeConfigs } from '../../client/configs.ts';
+
+const SCHEMAS_KEY = 'schema.registry.topic';
+
+export interface ForceFlag {
+  /** Allows changes that can destroy a system topic. */
+  readonly force?: boolean;
+}
+
+/** Asks a broker for the topic of its schema registry. Apache Kafka has none, and a user may lack the permission to ask. */
+export async function systemTopicsOf(cluster: Cluster): Promise<SystemTopics> {
+  const schemasTopic = await cluster.retrying(async () => {
+    const { brokers } = await cluster.metadata([]);
+    // Another broker may be down and not fenced yet.
+    const isBootstrap = ({ host, port }: (typeof brokers)[number]): boolean =>
+      cluster.config.bootstrapServers.some((each) => each.host === host && each.port === port);
+    const broker = brokers.find(isBootstrap) ?? brokers[0];
+    if (broker === undefined) return undefined;
+    try {
+      const resource = { type: ConfigResourceType.BROKER, name: String(broker.nodeId) };
+      const configs = await describeConfigs(cluster, resource, { keys: [SCHEMAS_KEY] });
+      return configs.find(({ name }) => name === SCHEMAS_KEY)?.value;
+    } catch (failure) {
+      if (failure instanceof KafkaError && failure.error === 'CLUSTER_AUTHORIZATION_FAILED') return undefined;
+      throw failure;
+    }
+  });
+  return new SystemTopics(schemasTopic ?? SCHEMAS_TOPIC, 'If you are sure, add --force');
+}

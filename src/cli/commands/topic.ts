@@ -1,0 +1,217 @@
+/** `samsa topic`: list, describe, create, alter, delete. */
+import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
+import { createTopicsRequest, createTopicsResponse } from '../../../protocol/schema/19-create-topics.ts';
+import { deleteTopicsRequest, deleteTopicsResponse } from '../../../protocol/schema/20-delete-topics.ts';
+import { type TopicTiers, topicTiers } from '../../admin/tiers.ts';
+import {
+  changeTopics,
+  planTopicChanges,
+  refuseSystemTopicChanges,
+  type TopicChange,
+} from '../../admin/topic-changes.ts';
+import type { TopicMetadata } from '../../client/cluster.ts';
+import { ConfigResourceType } from '../../client/configs.ts';
+import { errorOf, throwIfFailed } from '../../client/errors.ts';
+import { EARLIEST, LATEST, listOffsets, partitionName } from '../../client/offsets.ts';
+import { type MoveFlags, rateOf, showEvent, stoppable } from './cluster/balance.ts';
+import { showTransfers } from './cluster/moves.ts';
+import { configEntries } from './configs.ts';
+import { byText, type Output } from './output.ts';
+import { parseAssignment, type Session, UsageError } from './session.ts';
+import { type ForceFlag, systemTopicsOf } from './system-topics.ts';
+
+const CREATE_TOPICS = [createTopicsRequest, createTopicsResponse] as const;
+const DELETE_TOPICS = [deleteTopicsRequest, deleteTopicsResponse] as const;
+/** The last version that identifies topics only by name. */
+const DELETE_TOPICS_VERSION = 5;
+
+export interface CreateTopicFlags {
+  readonly partitions?: number;
+  readonly replicationFactor?: number;
+  readonly config?: readonly string[];
+  readonly ifNotExists?: boolean;
+  readonly validateOnly?: boolean;
+}
+
+export interface AlterTopicFlags
+  extends MoveFlags,
+    ForceFlag,
+    Pick<CreateTopicFlags, 'partitions' | 'replicationFactor' | 'config'> {
+  readonly unset?: readonly string[];
+}
+
+export async function listTopics({ cluster, output }: Session, flags: { internal?: boolean }): Promise<void> {
+  const { topics } = await cluster.metadata(null);
+  const hidden = flags.internal === true ? undefined : await systemTopicsOf(cluster);
+  const rows = topics
+    .filter(({ name }) => hidden?.has(name ?? '') !== true)
+    .map(({ name, partitions }) => ({
+      topic: name ?? '',
+      partitions: partitions.length,
+      replicas: Math.max(0, ...partitions.map(({ replicaNodes }) => replicaNodes.length)),
+      'under-replicated': partitions.filter(isUnderReplicated).length,
+    }))
+    .sort(byText('topic'));
+  output.table(rows, ['topic', 'partitions', 'replicas', 'under-replicated']);
+}
+
+export async function describeTopics({ cluster, output }: Session, names: readonly string[]): Promise<void> {
+  const { topics } = await cluster.metadata(names);
+  for (const topic of topics) throwIfFailed(topic, `topic ${topic.name}`);
+  const partitions = topics.flatMap(({ name, partitions: all }) =>
+    all.filter(({ leaderId }) => leaderId >= 0).map((each) => ({ topic: name ?? '', partition: each.partitionIndex })),
+  );
+  const starts = await listOffsets(cluster, partitions, EARLIEST);
+  const ends = await listOffsets(cluster, partitions, LATEST);
+  const described = [];
+  for (const topic of topics) {
+    const configs = await configEntries(cluster, { type: ConfigResourceType.TOPIC, name: topic.name ?? '' });
+    const plain = describe(topic, starts, ends, configs);
+    described.push({ ...plain, tiers: await topicTiers(cluster, topic, configs) });
+  }
+  output.json(described);
+  if (output.isJson) return;
+  for (const { topic, topicId, configs: set, partitions: rows, tiers } of described) {
+    output.line(`${output.style('bold', topic)}  ${rows.length} partitions  id ${topicId}`);
+    for (const [key, value] of Object.entries(set)) output.line(`  ${key}=${value}`);
+    const columns = ['partition', 'leader', 'replicas', 'isr', 'start', 'end'];
+    if (tiers === undefined) output.table(rows, columns);
+    else printTiered(output, tiers, rows, columns);
+    if (described.length > 1) output.line();
+  }
+}
+
+function printTiered(
+  output: Output,
+  tiers: TopicTiers,
+  rows: readonly { partition: number }[],
+  columns: string[],
+): void {
+  const size = (bytes: number | null): string => (bytes === null ? 'an unknown size' : `${bytes} bytes`);
+  output.line(`  ${size(tiers.localBytes)} on the leaders' disks, ${size(tiers.remoteBytes)} in remote storage`);
+  if (tiers.failure !== null) output.line(`  remote storage fails: ${tiers.failure}`);
+  const offsets = new Map(
+    tiers.partitions.map((each) => [each.partition, { 'local-start': each.localStart, 'remote-end': each.remoteEnd }]),
+  );
+  const withOffsets = rows.map((row) => ({ ...row, ...offsets.get(row.partition) }));
+  output.table(withOffsets, [...columns, 'local-start', 'remote-end']);
+}
+
+function describe(
+  { name, topicId, partitions }: TopicMetadata,
+  starts: ReadonlyMap<string, number>,
+  ends: ReadonlyMap<string, number>,
+  configs: readonly { readonly name: string; readonly value: string | null; readonly isSet: boolean }[],
+) {
+  const topic = name ?? '';
+  return {
+    topic,
+    topicId,
+    configs: Object.fromEntries(configs.filter(({ isSet }) => isSet).map((each) => [each.name, each.value])),
+    partitions: [...partitions]
+      .sort((a, b) => a.partitionIndex - b.partitionIndex)
+      .map(({ partitionIndex: partition, leaderId, replicaNodes, isrNodes }) => ({
+        partition,
+        leader: leaderId < 0 ? null : leaderId,
+        replicas: replicaNodes.join(','),
+        isr: isrNodes.join(','),
+        start: starts.get(partitionName({ topic, partition })) ?? null,
+        end: ends.get(partitionName({ topic, partition })) ?? null,
+      })),
+  };
+}
+
+export async function createTopic({ cluster, output }: Session, name: string, flags: CreateTopicFlags): Promise<void> {
+  const { partitions = -1, replicationFactor = -1, validateOnly = false } = flags;
+  const configs = (flags.config ?? []).map(parseAssignment).map(([key, value]) => ({ name: key, value }));
+  const topic = { name, numPartitions: partitions, replicationFactor, configs };
+  const body = { timeoutMs: cluster.config.requestTimeoutMs, validateOnly, topics: [topic] };
+  const answer = await cluster.retrying(async () => {
+    const { topics } = await (await cluster.any()).send(CREATE_TOPICS, body);
+    const [created] = topics;
+    if (created?.errorCode === ErrorCode.TOPIC_ALREADY_EXISTS && flags.ifNotExists === true) return null;
+    throwIfFailed(created!, `topic ${name}`);
+    return created!;
+  });
+  output.json(
+    answer === null ? { topic: name, created: false } : { topic: name, created: !validateOnly, ...sizes(answer) },
+  );
+  if (answer === null) output.line(`${name} exists already`);
+  else output.line(`${name} ${validateOnly ? 'could be created' : 'created'}: ${countText(sizes(answer))}`);
+}
+
+function sizes({ numPartitions, replicationFactor }: { numPartitions: number; replicationFactor: number }) {
+  return { partitions: numPartitions, replicationFactor };
+}
+
+function countText({ partitions, replicationFactor }: ReturnType<typeof sizes>): string {
+  // Brokers before 2.4 do not return the number.
+  if (partitions < 0) return "with the cluster's default number of partitions";
+  return `${partitions} partition${partitions === 1 ? '' : 's'}, replication factor ${replicationFactor}`;
+}
+
+export async function alterTopics(
+  session: Session,
+  topics: readonly string[],
+  flags: AlterTopicFlags,
+): Promise<number> {
+  const { cluster, output } = session;
+  const { partitions, replicationFactor, config = [], unset = [], dryRun = false } = flags;
+  if (partitions === undefined && replicationFactor === undefined && config.length + unset.length === 0) {
+    throw new UsageError('nothing to change: give --partitions, --replication-factor, --config or --unset');
+  }
+  if (replicationFactor === 0) throw new UsageError('a partition needs at least one replica');
+  const bytesPerSecond = rateOf(flags);
+  const configs = Object.fromEntries([...unset.map((key) => [key, null]), ...config.map(parseAssignment)]);
+  const wish = { topics, partitions, replicationFactor, configs };
+  const plan = await planTopicChanges(cluster, wish);
+  if (flags.force !== true) refuseSystemTopicChanges(plan, await systemTopicsOf(cluster));
+  for (const change of plan.topics) output.line(`${change.topic}: ${changeText(change)}`);
+  if (dryRun) showTransfers(session, plan.moves);
+  return stoppable(session, async (signal) => {
+    if (!dryRun) await changeTopics(cluster, wish, plan, { bytesPerSecond, signal, onEvent: showEvent(session) });
+    output.json({ topics: plan.topics, moves: plan.moves, changed: !dryRun });
+    output.line(dryRun ? 'nothing was changed (--dry-run)' : 'done');
+  });
+}
+
+function changeText({ partitions, replicationFactor, configs }: TopicChange): string {
+  const changes = [
+    ...(partitions === null ? [] : [{ name: 'partitions', ...partitions }]),
+    ...(replicationFactor === null ? [] : [{ name: 'replicas', ...replicationFactor }]),
+    ...configs,
+  ];
+  const texts = changes.map(({ name, from, to }) => `${name} ${from ?? 'default'} → ${to ?? 'default'}`);
+  return texts.join(', ') || 'no change';
+}
+
+export async function deleteTopics(
+  { cluster, output }: Session,
+  names: readonly string[],
+  flags: ForceFlag & { ifExists?: boolean },
+): Promise<void> {
+  if (flags.force !== true) {
+    const systemTopics = await systemTopicsOf(cluster);
+    for (const name of names) systemTopics.refuse(name, 'deleting it');
+  }
+  const body = { topicNames: [...names], timeoutMs: cluster.config.requestTimeoutMs };
+  const { responses } = await (await cluster.any()).send(DELETE_TOPICS, body, { maxVersion: DELETE_TOPICS_VERSION });
+  const outcomes = responses.map((answer) => {
+    const isMissing = answer.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
+    const error = isMissing && flags.ifExists === true ? null : errorOf(answer, `topic ${answer.name}`);
+    return { topic: answer.name ?? '', deleted: answer.errorCode === ErrorCode.NONE, error };
+  });
+  output.json(outcomes.map(({ topic, deleted, error }) => ({ topic, deleted, error: error?.error ?? null })));
+  for (const { topic, deleted, error } of outcomes) {
+    if (error === null) output.line(deleted ? `${topic} deleted` : `${topic} is not there`);
+  }
+  const failed = outcomes.filter(({ error }) => error !== null);
+  if (failed.length > 0) {
+    const sentences = failed.map(({ topic, error }) => `${topic} was not deleted: ${error!.message}`);
+    throw new KafkaError(failed[0]!.error!.error, sentences.join('; '));
+  }
+}
+
+function isUnderReplicated({ replicaNodes, isrNodes }: TopicMetadata['partitions'][number]): boolean {
+  return isrNodes.length < replicaNodes.length;
+}

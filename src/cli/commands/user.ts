@@ -1,0 +1,93 @@
+/** `samsa user`: SCRAM users and quotas. */
+import { type ScramMechanism, scramMechanism, scramMechanisms } from '../../../protocol/sasl/scram.ts';
+import { alterQuotas, describeQuotas } from '../../admin/quotas.ts';
+import { describeUsers, removePassword, setPassword } from '../../admin/users.ts';
+import { byText } from './output.ts';
+import { parseAssignment, type Session, UsageError } from './session.ts';
+
+export interface AddUserFlags {
+  readonly password?: string;
+  readonly mechanism: string;
+  readonly iterations: number;
+}
+
+export async function listUsers({ cluster, output }: Session): Promise<void> {
+  const rows = (await describeUsers(cluster)).flatMap(({ name: user, credentials }) =>
+    credentials.map((credential) => ({ user, ...credential })),
+  );
+  rows.sort((a, b) => byText('user')(a, b) || byText('mechanism')(a, b));
+  output.table(rows, ['user', 'mechanism', 'iterations']);
+}
+
+export async function addUser(session: Session, name: string, flags: AddUserFlags): Promise<void> {
+  const { output, env } = session;
+  const mechanism = mechanismOf(flags.mechanism);
+  const password = flags.password ?? env.SAMSA_PASSWORD ?? (await firstLine(session));
+  if (password === '')
+    throw new UsageError('the password is empty: set it with --password, SAMSA_PASSWORD or a line on stdin');
+  const { minIterations } = mechanism;
+  if (!(flags.iterations >= minIterations)) throw new UsageError(`--iterations must be at least ${minIterations}`);
+  await setPassword(session.cluster, name, password, mechanism, flags.iterations);
+  output.json({ user: name, mechanism: flags.mechanism });
+  output.line(`${name} can log in with ${flags.mechanism} now`);
+}
+
+export async function removeUser(session: Session, name: string, flags: { mechanism: string }): Promise<void> {
+  await removePassword(session.cluster, name, mechanismOf(flags.mechanism));
+  session.output.json({ user: name, mechanism: flags.mechanism, removed: true });
+  session.output.line(`${name} can no longer log in with ${flags.mechanism}`);
+}
+
+function mechanismOf(text: string): ScramMechanism {
+  const mechanism = scramMechanism(text.toUpperCase());
+  if (mechanism !== undefined) return mechanism;
+  const known = scramMechanisms.map(({ name }) => name).join(' or ');
+  throw new UsageError(`'${text}' is not a SCRAM mechanism: write ${known}`);
+}
+
+async function firstLine({ stdin }: Session): Promise<string> {
+  if (stdin.isTTY === true) throw new UsageError('set the password with --password, SAMSA_PASSWORD or a line on stdin');
+  let text = '';
+  for await (const chunk of stdin) {
+    text += String(chunk);
+    if (text.includes('\n')) break;
+  }
+  return text.split(/\r?\n/, 1)[0] ?? '';
+}
+
+export interface QuotaFlags {
+  readonly user?: string;
+  readonly clientId?: string;
+  readonly ip?: string;
+}
+
+/** `key=value` sets a quota, `key=` removes it. Without arguments, shows all quotas. */
+export async function quota(
+  { cluster, output }: Session,
+  changes: readonly string[],
+  flags: QuotaFlags,
+): Promise<void> {
+  const { user, clientId, ip } = flags;
+  const stored = (name: string | undefined) => (name === 'default' ? null : name);
+  const owner = { user: stored(user), 'client-id': stored(clientId), ip: stored(ip) };
+  if (changes.length > 0) {
+    if ((user ?? clientId ?? ip) === undefined)
+      throw new UsageError("name the quota's owner: --user, --client-id or --ip, each with a name or 'default'");
+    const values = changes.map(parseAssignment).map(([key, text]) => {
+      if (!Number.isFinite(Number(text))) throw new UsageError(`${key}=${text} is not a number`);
+      return [key, text === '' ? null : Number(text)] as const;
+    });
+    await alterQuotas(cluster, owner, values);
+  }
+  const shown = (name: string | null | undefined) => (name === null ? '(default)' : (name ?? null));
+  const rows = (await describeQuotas(cluster, owner)).flatMap(({ owner: of, values }) =>
+    Object.entries(values).map(([key, value]) => ({
+      user: shown(of.user),
+      'client-id': shown(of['client-id']),
+      ip: shown(of.ip),
+      quota: key,
+      value,
+    })),
+  );
+  output.table(rows.sort(byText('quota')), ['user', 'client-id', 'ip', 'quota', 'value']);
+}

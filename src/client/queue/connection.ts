@@ -1,0 +1,103 @@
+/** How a queue reaches its cluster, with the names that kafkajs has for it. */
+
+import { refuseUnknown } from '../../common/collections/refuse-unknown.ts';
+import type { ClientTls } from '../../common/platform/network/network.ts';
+import {
+  type ClientConfig,
+  ClientConfigError,
+  clientConfig,
+  parseAddresses,
+  type SaslCredentials,
+} from '../client-config.ts';
+
+export const DEFAULT_CLIENT_ID = 'samsa-queue';
+
+export interface TlsOptions {
+  /** The trusted certificates in PEM. Default: those of Node. */
+  readonly ca?: string | Uint8Array | readonly (string | Uint8Array)[] | undefined;
+  /** The worker's own certificate and key in PEM. */
+  readonly cert?: string | Uint8Array | undefined;
+  readonly key?: string | Uint8Array | undefined;
+  readonly passphrase?: string | undefined;
+  /** Whether the broker's certificate must be for its host name. Default: true. */
+  readonly verifyHostName?: boolean | undefined;
+}
+
+export type SaslOptions =
+  | {
+      readonly mechanism: 'plain' | 'scram-sha-256' | 'scram-sha-512';
+      readonly username: string;
+      readonly password: string;
+    }
+  | {
+      readonly mechanism: 'oauthbearer';
+      /** A function is called for each new connection, so that it can return a fresh token. */
+      readonly token: string | (() => string | Promise<string>);
+    };
+
+export interface ConnectionOptions {
+  /** `host:port` of some brokers, as a list or separated by commas. Default: `localhost:9092`. */
+  readonly brokers?: string | readonly string[] | undefined;
+  /** The name in the broker's logs, quotas and lists of members. Default: `samsa-queue`. */
+  readonly clientId?: string | undefined;
+  /** `true` for TLS with the certificates that Node trusts. */
+  readonly ssl?: boolean | TlsOptions | undefined;
+  readonly sasl?: SaslOptions | undefined;
+}
+
+export const CONNECTION_OPTIONS = ['brokers', 'clientId', 'ssl', 'sasl'];
+
+/** Throws a `TypeError` that says what to write instead. */
+export function configOf({ brokers, clientId = DEFAULT_CLIENT_ID, ssl, sasl }: ConnectionOptions): ClientConfig {
+  const defaults = clientConfig(new Map(), () => '');
+  try {
+    return {
+      ...defaults,
+      ...(brokers !== undefined && { bootstrapServers: parseAddresses([brokers].flat().join(',')) }),
+      clientId,
+      tls: ssl ? tlsOf(ssl === true ? {} : ssl) : undefined,
+      sasl: sasl && credentialsOf(sasl),
+    };
+  } catch (cause) {
+    if (!(cause instanceof ClientConfigError)) throw cause;
+    throw new TypeError(cause.message.replace('bootstrap.servers', 'brokers'), { cause });
+  }
+}
+
+function tlsOf(options: TlsOptions): ClientTls {
+  refuseUnknown('ssl', options, ['ca', 'cert', 'key', 'passphrase', 'verifyHostName']);
+  const { ca, cert, key, passphrase, verifyHostName = true } = options;
+  return {
+    ...(ca !== undefined && { ca: pem('ca', [ca].flat()) }),
+    ...(cert !== undefined && { cert: pem('cert', [cert]) }),
+    ...(key !== undefined && { key: pem('key', [key]) }),
+    ...(passphrase !== undefined && { passphrase }),
+    verifiesHostName: verifyHostName,
+  };
+}
+
+function pem(name: string, parts: readonly (string | Uint8Array)[]): string {
+  const text = parts.map((part) => Buffer.from(part).toString()).join('\n');
+  if (text.includes('-----BEGIN')) return text;
+  throw new TypeError(`ssl.${name} is the content of a PEM file, not its path: use readFileSync(path)`);
+}
+
+const MECHANISMS = ['PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512'] as const;
+
+function credentialsOf(options: SaslOptions): SaslCredentials {
+  const given = String(options.mechanism).toUpperCase();
+  const isBearer = given === 'OAUTHBEARER';
+  refuseUnknown('sasl', options, isBearer ? ['mechanism', 'token'] : ['mechanism', 'username', 'password']);
+  if ('token' in options && options.token) return { mechanism: 'OAUTHBEARER', token: options.token };
+  if (isBearer) throw new TypeError('sasl needs a token: a signed JWT, or a function that returns one');
+  const mechanism = MECHANISMS.find((each) => each === given);
+  if (mechanism === undefined) {
+    throw new TypeError(
+      `sasl.mechanism is plain, scram-sha-256, scram-sha-512 or oauthbearer, not ${options.mechanism}`,
+    );
+  }
+  if ('username' in options && typeof options.username === 'string' && typeof options.password === 'string') {
+    return { mechanism, username: options.username, password: options.password };
+  }
+  throw new TypeError('sasl needs a username and a password');
+}

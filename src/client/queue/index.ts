@@ -1,0 +1,31 @@
+/** `samsa/queue`: work queues on any Kafka with share groups. See docs/queues.md. */
+
+import { SystemClock } from '../../common/platform/clock.ts';
+import { systemRandom } from '../../common/platform/random.ts';
+import { Cluster } from '../cluster.ts';
+import { CONNECTION_OPTIONS, type ConnectionOptions, configOf } from './connection.ts';
+import { Queue, type QueueOptions } from './queue.ts';
+
+export { KafkaError } from '../../../protocol/errors.ts';
+export type { Message } from '../messages.ts';
+export type { ProducedMessage } from '../produced-message.ts';
+export type { QueueSettings } from '../share/queue-settings.ts';
+export type { ConnectionOptions, SaslOptions, TlsOptions } from './connection.ts';
+export type { AddOptions, Queue, QueueOptions, SendOptions } from './queue.ts';
+export type { QueueMessage } from './queue-message.ts';
+export { Reject } from './reject.ts';
+export type { CloseOptions, Handler, Worker, WorkerEvents, WorkerOptions } from './worker.ts';
+
+/**
+ * A queue on Samsa, or on Apache Kafka 4.2 or later. Nothing connects before `process`, `add` or `send`. Throws a `TypeError`
+ * for invalid options.
+ *
+ * @param name the id of the share group, and the default for the topic
+ * @example
+ * const worker = queue('emails', { brokers: ['localhost:9092'], topics: ['orders'] })
+ *   .process(async (message) => send(message.json()), { concurrency: 10 });
+ */
+export function queue<T = unknown>(name: string, options: QueueOptions & ConnectionOptions = {}): Queue<T> {
+  const cluster = new Cluster(configOf(options), { clock: new SystemClock(), random: systemRandom });
+  return new Queue(name, options, { cluster, ownOptions: CONNECTION_OPTIONS });
+}

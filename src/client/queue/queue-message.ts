@@ -1,0 +1,33 @@
+import { isUtf8 } from 'node:buffer';
+import { type ConsumedMessage, toConsumed } from '../consumed-message.ts';
+import type { Delivery } from '../share/lock.ts';
+import { Reject } from './reject.ts';
+
+/** A message in the hands of a handler. `T` is the type of its value as JSON. */
+export interface QueueMessage<T = unknown> extends ConsumedMessage {
+  /** 1 for the first delivery, 2 for the second … */
+  readonly deliveryCount: number;
+  /**
+   * Aborted when another worker may get the message: its lock was lost, `timeoutMs` is over, or the worker was closed by force.
+   * Pass it to `fetch` and similar functions.
+   */
+  readonly signal: AbortSignal;
+  /** The value as UTF-8; empty if it is null. */
+  text(): string;
+  /** The value, parsed. `T` is not checked. Throws `Reject` if the value is not JSON, since no retry would help. */
+  json(): T;
+}
+
+export function toQueueMessage<T>({ message, deliveryCount }: Delivery, signal: AbortSignal): QueueMessage<T> {
+  const { topic, partition, offset, value } = message;
+  const text = (): string => value?.toString() ?? '';
+  const json = (): T => {
+    try {
+      if (value !== null && !isUtf8(value)) throw new SyntaxError('invalid UTF-8');
+      return JSON.parse(text());
+    } catch (cause) {
+      throw new Reject(`the value at offset ${offset} of ${topic}-${partition} is not JSON`, { cause });
+    }
+  };
+  return { ...toConsumed(message), deliveryCount, signal, text, json };
+}

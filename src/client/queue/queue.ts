@@ -1,0 +1,142 @@
+import { refuseUnknown } from '../../common/collections/refuse-unknown.ts';
+import type { Cluster } from '../cluster.ts';
+import type { Message } from '../messages.ts';
+import { type ProducedMessage, produceMessages } from '../produced-message.ts';
+import { CONFIG_OF, type QueueSettings } from '../share/queue-settings.ts';
+import { explained } from './explain.ts';
+import { Sender } from './sender.ts';
+import { type CloseOptions, type Handler, Worker, type WorkerOptions } from './worker.ts';
+
+export interface QueueOptions extends QueueSettings {
+  /** The topics whose messages are the queue's work. Default: the topic with the queue's name. */
+  readonly topics?: readonly string[] | undefined;
+}
+
+export interface SendOptions {
+  /** Needed if the queue has several topics. */
+  readonly topic?: string | undefined;
+}
+
+/** `key` and `headers` as for `send`. */
+export type AddOptions = SendOptions & Pick<Message, 'key' | 'headers'>;
+
+export interface QueueParts {
+  /** Has no connections yet. The queue closes it. */
+  readonly cluster: Cluster;
+  /** Further options that the caller has understood. */
+  readonly ownOptions: readonly string[];
+  readonly onClosed?: () => void;
+}
+
+/**
+ * A share group and its topics. It connects when it is first used. `T` is the type of the values for `add` and
+ * `message.json()`.
+ */
+export class Queue<T = unknown> implements AsyncDisposable {
+  /** The id of the share group. */
+  readonly name: string;
+  readonly topics: readonly string[];
+  readonly #parts: QueueParts;
+  readonly #settings: QueueSettings;
+  readonly #workers = new Set<Worker<T>>();
+  #sender: Sender | undefined;
+  #closed: Promise<void> | undefined;
+  #isEnded = false;
+  /** A field, because the symbol may not exist yet when the class is defined. */
+  readonly [Symbol.asyncDispose] = (): Promise<void> => this.close();
+
+  /** Use `queue()` or `broker.queue()`. Throws a `TypeError` for invalid options. */
+  constructor(name: string, options: QueueOptions, parts: QueueParts) {
+    if (typeof name !== 'string' || name.trim() === '') throw new TypeError("a queue needs a name: queue('emails')");
+    refuseUnknown('a queue', options, ['topics', ...Object.keys(CONFIG_OF), ...parts.ownOptions]);
+    const { topics = [name], ...settings } = options;
+    if (!Array.isArray(topics) || topics.length === 0 || topics.some((topic) => typeof topic !== 'string')) {
+      throw new TypeError("topics is a list of at least one name: topics: ['orders']");
+    }
+    this.name = name;
+    this.topics = [...new Set(topics)];
+    this.#settings = settings;
+    this.#parts = parts;
+  }
+
+  /** Starts a worker, which keeps the process alive until it is closed. A queue can have any number of them, in any processes. */
+  process(handler: Handler<T>, options: WorkerOptions = {}): Worker<T> {
+    if (this.#closed !== undefined) throw this.#closedError();
+    const consumer = { groupId: this.name, topics: this.topics, settings: this.#settings, createsTopics: true };
+    const worker = new Worker({ cluster: this.#parts.cluster, consumer }, handler, options);
+    this.#workers.add(worker);
+    worker.once('closed', () => this.#workers.delete(worker));
+    return worker;
+  }
+
+  /** Sends a value as JSON. See `send`. */
+  async add(value: T, options: AddOptions = {}): Promise<ProducedMessage> {
+    refuseUnknown('add', options, ['topic', 'key', 'headers']);
+    const { topic, ...message } = options;
+    const json: string | undefined = JSON.stringify(value, refuseLoss);
+    if (json === undefined) throw new TypeError(`add needs a value that JSON can represent, not ${typeof value}`);
+    return this.send({ ...message, value: json }, { topic });
+  }
+
+  /**
+   * Writes one or several messages to the queue's topic, and resolves when all in-sync replicas have them. Retries write no
+   * duplicates. Rejects with a `KafkaError` if any was refused; others may be written. The connection stays open until `close`.
+   */
+  send(message: Message, options?: SendOptions): Promise<ProducedMessage>;
+  send(messages: readonly Message[], options?: SendOptions): Promise<ProducedMessage[]>;
+  async send(
+    given: Message | readonly Message[],
+    options: SendOptions = {},
+  ): Promise<ProducedMessage | ProducedMessage[]> {
+    refuseUnknown('send', options, ['topic']);
+    if (this.#isEnded) throw this.#closedError();
+    const { topic = this.topics.length === 1 ? this.topics[0] : undefined } = options;
+    if (topic === undefined || !this.topics.includes(topic)) {
+      throw new TypeError(`name a topic of queue ${this.name} with the option topic: ${this.topics.join(' or ')}`);
+    }
+    const { cluster } = this.#parts;
+    this.#sender ??= new Sender(cluster);
+    const sender = this.#sender;
+    try {
+      return await produceMessages(given, (messages) => sender.send(topic, messages));
+    } catch (failure) {
+      throw explained(failure, cluster.config);
+    }
+  }
+
+  /** Closes the workers as `Worker.close` does, waits for messages that are being sent, and disconnects. */
+  close(options: CloseOptions = {}): Promise<void> {
+    const workers = Promise.all([...this.#workers].map((worker) => worker.close(options)));
+    this.#closed ??= this.#close(workers);
+    if (options.force === true) this.#disconnect();
+    return this.#closed;
+  }
+
+  async #close(workers: Promise<unknown>): Promise<void> {
+    // Handlers can still send.
+    await workers;
+    this.#isEnded = true;
+    await this.#sender?.idle();
+    this.#disconnect();
+    this.#parts.onClosed?.();
+  }
+
+  #disconnect(): void {
+    this.#isEnded = true;
+    this.#parts.cluster.close();
+  }
+
+  #closedError(): Error {
+    return new Error(`queue ${this.name} is closed`);
+  }
+}
+
+/** A replacer that throws where `JSON.stringify` would write null or `{}` in place of data. */
+function refuseLoss(this: Readonly<Record<string, unknown>>, key: string, value: unknown): unknown {
+  // `value` is the result of `toJSON`, which is null for an invalid date.
+  const isInvalidDate = value === null && this[key] instanceof Date;
+  const isCollection = value instanceof Map || value instanceof Set;
+  if (!isInvalidDate && !isCollection && (typeof value !== 'number' || Number.isFinite(value))) return value;
+  const what = isCollection ? `a ${value.constructor.name}` : String(this[key]);
+  throw new TypeError(`add needs a value that JSON can represent, not ${what}${key === '' ? '' : ` in ${key}`}`);
+}

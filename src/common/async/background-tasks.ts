@@ -1,0 +1,56 @@
+/** Runs background tasks, once or periodically. Logs failures and continues. */
+import type { Clock, Timer } from '../platform/clock.ts';
+import type { Logger } from '../platform/logging/logger.ts';
+
+export class BackgroundTasks {
+  readonly #clock: Clock;
+  readonly #logger: Logger;
+  readonly #timers = new Set<Timer>();
+  readonly #running = new Set<Promise<void>>();
+  /** Increases with each `stop`. A run that started before does not schedule another one. */
+  #term = 0;
+
+  constructor(clock: Clock, logger: Logger) {
+    this.#clock = clock;
+    this.#logger = logger;
+  }
+
+  start(what: string, run: () => Promise<void>): void {
+    const task = run()
+      .catch((error) => this.#logger.error({ err: error }, `${what} failed`))
+      .finally(() => void this.#running.delete(task));
+    this.#running.add(task);
+  }
+
+  /** Waits `intervalMs` after each run. */
+  every(intervalMs: number, what: string, run: () => Promise<unknown>, firstDelayMs = intervalMs): void {
+    const term = this.#term;
+    const arm = (delayMs: number): void => {
+      const fire = (): void => {
+        this.#timers.delete(timer);
+        this.start(what, async () => {
+          try {
+            await run();
+          } finally {
+            if (this.#term === term) arm(intervalMs);
+          }
+        });
+      };
+      const timer = this.#clock.after(delayMs, fire, 'upkeep');
+      this.#timers.add(timer);
+    };
+    arm(Math.min(firstDelayMs, intervalMs));
+  }
+
+  /** Ends the periodic tasks. New ones can be started afterwards. */
+  stop(): void {
+    this.#term++;
+    for (const timer of this.#timers) timer.cancel();
+    this.#timers.clear();
+  }
+
+  /** Resolves when all tasks that are running now have ended. */
+  async settled(): Promise<void> {
+    await Promise.all(this.#running);
+  }
+}

@@ -1,0 +1,199 @@
+/** The client's end of a connection: sends and receives frames over TCP or TLS. */
+import { type FrameMemory, FrameSplitter, SIZE_BYTES } from '../../../protocol/wire/frame-splitter.ts';
+import type { Clock } from '../platform/clock.ts';
+import type { ClientTls, Network, Receiver, Socket } from '../platform/network/network.ts';
+import { hostAndPort } from './address.ts';
+
+/** Memory for connections to brokers that send much. Others let Node allocate it for each read. */
+export interface ReceivingMemory {
+  /** Shared by all connections. Its bytes are copied before the next read. */
+  readonly readBuffer: Buffer;
+  /** Stores responses. The receiver of a response may release it. */
+  readonly frames: FrameMemory;
+}
+
+export interface ClientSocketOptions {
+  readonly host: string;
+  readonly port: number;
+  /** Default: plain TCP. */
+  readonly tls?: ClientTls | undefined;
+  readonly clock: Clock;
+  readonly network: Network;
+  /** `socket.connection.setup.timeout.ms`, including the TLS handshake. */
+  readonly connectTimeoutMs: number;
+  /** A larger response closes the connection. */
+  readonly maxFrameBytes: number;
+  readonly memory?: ReceivingMemory | undefined;
+}
+
+/** The connection failed or was closed. `cause` is the socket's error with its code. */
+export class ConnectionError extends Error {
+  override readonly name = 'ConnectionError';
+  /** The first bytes, if the server did not speak Kafka's protocol. */
+  readonly received: Buffer | undefined;
+  /** Whether the server accepted the connection, and did not answer a request in time. */
+  readonly isUnanswered: boolean;
+  /** Whether the connection, with its TLS handshake, was not established in time. */
+  readonly isConnectTimeout: boolean;
+
+  constructor(
+    message: string,
+    options?: ErrorOptions & {
+      readonly received?: Buffer;
+      readonly isUnanswered?: boolean;
+      readonly isConnectTimeout?: boolean;
+    },
+  ) {
+    super(message, options);
+    this.received = options?.received;
+    this.isUnanswered = options?.isUnanswered ?? false;
+    this.isConnectTimeout = options?.isConnectTimeout ?? false;
+  }
+
+  /** Whether the host refused the connection: it is running, and no process listens on the port. */
+  get isRefused(): boolean {
+    const { cause } = this;
+    // Of a host with several addresses, Node reports the failures of all.
+    const failures: readonly unknown[] = cause instanceof AggregateError ? cause.errors : [cause];
+    return failures.some((failure) => failure instanceof Error && 'code' in failure && failure.code === 'ECONNREFUSED');
+  }
+}
+
+const MAX_RECEIVED_BYTES = 16;
+const READ_BYTES = 512 * 1024;
+const NO_BYTES = Buffer.alloc(0);
+
+interface Waiting {
+  resolve(frame: Buffer): void;
+  reject(failure: Error): void;
+}
+
+/**
+ * A connection on which responses arrive in the order of requests. When it closes, all pending requests are rejected
+ * with a `ConnectionError`.
+ */
+export class ClientSocket implements Receiver {
+  readonly #socket: Socket;
+  readonly #peer: string;
+  readonly #splitter: FrameSplitter;
+  readonly #readBuffer: Buffer;
+  /** The memory of a large frame, into which the next bytes are read. */
+  #room: Buffer | null = null;
+  readonly #waiting: Waiting[] = [];
+  readonly #closeCallbacks: ((failure: ConnectionError) => void)[] = [];
+  #failure: ConnectionError | undefined;
+
+  private constructor(socket: Socket, peer: string, maxFrameBytes: number, memory: ReceivingMemory | undefined) {
+    this.#socket = socket;
+    this.#peer = peer;
+    this.#splitter = new FrameSplitter(maxFrameBytes, memory?.frames, memory !== undefined);
+    this.#readBuffer = memory?.readBuffer ?? NO_BYTES;
+    socket.on('data', (bytes: Buffer) => this.received(bytes.length, bytes));
+    socket.on('error', (cause) => this.#end(new ConnectionError(`the connection to ${peer} broke`, { cause })));
+    socket.on('close', () => this.#end(new ConnectionError(`${peer} closed the connection`)));
+  }
+
+  /** Rejects with a `ConnectionError` that names the address. */
+  static connect(options: ClientSocketOptions): Promise<ClientSocket> {
+    const { host, port, tls, clock, network, connectTimeoutMs, maxFrameBytes, memory } = options;
+    const peer = hostAndPort(host, port);
+    return new Promise((resolve, reject) => {
+      const timer = clock.after(connectTimeoutMs, () => {
+        settle();
+        socket.destroy();
+        reject(
+          new ConnectionError(`no connection to ${peer} within ${connectTimeoutMs} ms`, { isConnectTimeout: true }),
+        );
+      });
+      const onError = (cause: Error): void => {
+        settle();
+        socket.destroy();
+        reject(new ConnectionError(`no connection to ${peer}`, { cause }));
+      };
+      // A server without TLS may simply close the connection.
+      const onClose = (): void => onError(new Error('the connection was closed before it was established'));
+      const onConnect = (): void => {
+        settle();
+        client = new ClientSocket(socket, peer, maxFrameBytes, memory);
+        resolve(client);
+      };
+      const settle = (): void => {
+        timer.cancel();
+        socket.off('error', onError).off('close', onClose);
+        // Ignore later errors of a socket that was given up.
+        socket.on('error', () => {});
+      };
+      let client: ClientSocket | undefined;
+      const receiver = memory && {
+        readBuffer: () => client?.readBuffer() ?? memory.readBuffer,
+        received: (bytes: number, buffer: Buffer) => client?.received(bytes, buffer),
+      };
+      const socket = network.connect({ host, port, tls, receiver }, onConnect);
+      socket.on('error', onError).on('close', onClose);
+    });
+  }
+
+  get isClosed(): boolean {
+    return this.#failure !== undefined;
+  }
+
+  /** Calls back once when the connection closes, unless it is closed already. */
+  onClose(callback: (failure: ConnectionError) => void): void {
+    this.#closeCallbacks.push(callback);
+  }
+
+  /** Sends a frame and resolves with its response. */
+  request(frame: Buffer): Promise<Buffer> {
+    return new Promise((resolve, reject) => {
+      if (this.#failure !== undefined) {
+        reject(this.#failure);
+        return;
+      }
+      this.#waiting.push({ resolve, reject });
+      this.#write(frame);
+    });
+  }
+
+  /** Closes the connection at once. Pending requests are rejected with `reason`. */
+  close(reason = new ConnectionError(`the connection to ${this.#peer} was closed here`)): void {
+    this.#end(reason);
+  }
+
+  #write(frame: Buffer): void {
+    const size = Buffer.allocUnsafe(SIZE_BYTES);
+    size.writeInt32BE(frame.length);
+    this.#socket.cork();
+    this.#socket.write(size);
+    this.#socket.write(frame);
+    this.#socket.uncork();
+  }
+
+  readBuffer(): Buffer {
+    this.#room = this.#splitter.room(READ_BYTES);
+    return this.#room ?? this.#readBuffer;
+  }
+
+  received(bytes: number, buffer: Buffer): void {
+    if (this.#failure !== undefined) return;
+    try {
+      if (buffer === this.#room) this.#splitter.wrote(bytes);
+      else this.#splitter.push(buffer, bytes);
+      for (let frame = this.#splitter.next(); frame !== null; frame = this.#splitter.next()) {
+        const waiting = this.#waiting.shift();
+        if (waiting === undefined) throw new Error('received an answer without a request');
+        waiting.resolve(frame);
+      }
+    } catch (cause) {
+      const received = Buffer.from(buffer.subarray(0, Math.min(bytes, MAX_RECEIVED_BYTES)));
+      this.#end(new ConnectionError(`${this.#peer} does not speak Kafka's protocol`, { cause, received }));
+    }
+  }
+
+  #end(failure: ConnectionError): void {
+    if (this.#failure !== undefined) return;
+    this.#failure = failure;
+    this.#socket.destroy();
+    for (const { reject } of this.#waiting.splice(0)) reject(failure);
+    for (const callback of this.#closeCallbacks.splice(0)) callback(failure);
+  }
+}

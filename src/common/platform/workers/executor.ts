@@ -1,0 +1,105 @@
+/**
+ * Runs long computations: in worker threads in production (`worker-executor.ts`), in slices on the event loop in tests,
+ * simulation and memory mode. The same job runs in both. It depends only on its input and says where it may pause or
+ * has to wait.
+ */
+
+import { Scheduler, type Slices } from '../../async/scheduler.ts';
+import type { Clock } from '../clock.ts';
+
+/** Something that a job waits for, in a thread or on the event loop. */
+export interface Wait {
+  promise(): Promise<unknown>;
+  /** Blocks the thread until it has happened. */
+  block(): void;
+}
+
+export interface Job<Input, Output> {
+  /** Identifies the job in a worker thread. */
+  readonly name: string;
+  /**
+   * Yields `undefined` about every millisecond, so that other work can run, or a `Wait` when it has to wait. Input and
+   * output are copied between threads as structured clones. The job must not change its input.
+   */
+  readonly run: (input: Input) => Generator<Wait | undefined, Output>;
+  /**
+   * Gives a large input memory of its own, which is moved to the thread instead of copied again. Called when the job
+   * begins, so that waiting jobs hold no copies.
+   */
+  readonly copy?: (input: Input) => { readonly input: Input; readonly transfer: readonly ArrayBuffer[] };
+}
+
+/** Runs a job without pauses. */
+export function runToEnd<T>(steps: Generator<Wait | undefined, T>): T {
+  for (;;) {
+    const step = steps.next();
+    if (step.done === true) return step.value;
+    step.value?.block();
+  }
+}
+
+export interface RunOptions {
+  /** Clients take turns when their jobs wait for a thread. Jobs without one count as those of a single client. */
+  readonly client?: string | undefined;
+  /** Cancels a job that has not begun, and ignores the result of one that has. */
+  readonly signal?: AbortSignal | undefined;
+  /** For jobs that take seconds: uses a separate thread, so that short jobs do not wait. */
+  readonly isLong?: boolean;
+  /**
+   * For jobs that need hundreds of megabytes: one of them runs at a time. Its thread ends with it, which returns the
+   * memory.
+   */
+  readonly isLarge?: boolean;
+}
+
+export interface Executor {
+  /**
+   * Runs a job. Rejects with the job's error, with an `ExecutorError` if it was not completed, or with the signal's
+   * reason.
+   */
+  run<Input, Output>(job: Job<Input, Output>, input: Input, options?: RunOptions): Promise<Output>;
+  /** Ends all jobs and accepts no more. */
+  close(): Promise<void>;
+}
+
+export type ExecutorErrorCode = 'EXECUTOR_CLOSED' | 'WORKER_DIED';
+
+export class ExecutorError extends Error {
+  override readonly name = 'ExecutorError';
+  readonly code: ExecutorErrorCode;
+
+  constructor(code: ExecutorErrorCode, message: string, options?: ErrorOptions) {
+    super(message, options);
+    this.code = code;
+  }
+}
+
+export class InlineExecutor implements Executor {
+  readonly #slices: Slices;
+  #isClosed = false;
+
+  constructor(options: { readonly clock: Clock } | { readonly scheduler: Scheduler }) {
+    const scheduler = 'scheduler' in options ? options.scheduler : new Scheduler(options.clock);
+    this.#slices = scheduler.slices();
+  }
+
+  async run<Input, Output>(job: Job<Input, Output>, input: Input, { signal }: RunOptions = {}): Promise<Output> {
+    const steps = job.run(job.copy?.(input).input ?? input);
+    for (;;) {
+      signal?.throwIfAborted();
+      if (this.#isClosed) throw closed(job.name);
+      const step = steps.next();
+      if (step.done === true) return step.value;
+      if (step.value !== undefined) await step.value.promise();
+      else if (this.#slices.isOver) await this.#slices.pause();
+    }
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+  }
+}
+
+export function closed(job: string): ExecutorError {
+  return new ExecutorError('EXECUTOR_CLOSED', `${job} was not run to its end: the executor was closed`);
+}

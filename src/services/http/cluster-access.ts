@@ -1,0 +1,66 @@
+import type { FastifyRequest } from 'fastify';
+import { clusterForbidden, groupForbidden, topicForbidden } from '../../broker/handlers/access/access.ts';
+import { AclOperation, CLUSTER_NAME, ResourceType } from '../../broker/metadata/image/acls.ts';
+import type { Broker } from '../../broker/node/broker.ts';
+import { javaAddress } from '../../common/platform/network/ip-address.ts';
+import type { HttpContext } from './context.ts';
+
+/**
+ * Throws CLUSTER_AUTHORIZATION_FAILED. A request for the quorum would check the same, but it needs an active controller,
+ * and metrics are needed most when there is none.
+ */
+export function checkMayDescribeCluster(
+  request: FastifyRequest,
+  context: Pick<HttpContext, 'loginOf'>,
+  broker: Pick<Broker, 'authorizer' | 'audit'>,
+): void {
+  checkMayDoToCluster(request, context, broker, AclOperation.DESCRIBE);
+}
+
+/** Throws CLUSTER_AUTHORIZATION_FAILED. */
+export function checkMayDoToCluster(
+  request: FastifyRequest,
+  context: Pick<HttpContext, 'loginOf'>,
+  broker: Pick<Broker, 'authorizer' | 'audit'>,
+  operation: (typeof AclOperation)['DESCRIBE' | 'ALTER'],
+): void {
+  if (!isAllowed(request, context, broker, operation, ResourceType.CLUSTER, CLUSTER_NAME)) throw clusterForbidden();
+}
+
+/** Throws TOPIC_AUTHORIZATION_FAILED. */
+export function checkMayWriteTopic(
+  request: FastifyRequest,
+  context: Pick<HttpContext, 'loginOf'>,
+  broker: Pick<Broker, 'authorizer' | 'audit'>,
+  topic: string,
+): void {
+  if (!isAllowed(request, context, broker, AclOperation.WRITE, ResourceType.TOPIC, topic)) throw topicForbidden(topic);
+}
+
+/** Throws TOPIC_AUTHORIZATION_FAILED or GROUP_AUTHORIZATION_FAILED. */
+export function checkMayRead(
+  request: FastifyRequest,
+  context: Pick<HttpContext, 'loginOf'>,
+  broker: Pick<Broker, 'authorizer' | 'audit'>,
+  type: 'TOPIC' | 'GROUP',
+  name: string,
+): void {
+  if (isAllowed(request, context, broker, AclOperation.READ, ResourceType[type], name)) return;
+  throw type === 'TOPIC' ? topicForbidden(name) : groupForbidden(name);
+}
+
+function isAllowed(
+  request: FastifyRequest,
+  context: Pick<HttpContext, 'loginOf'>,
+  { authorizer, audit }: Pick<Broker, 'authorizer' | 'audit'>,
+  operation: number,
+  resourceType: number,
+  name: string,
+): boolean {
+  const host = javaAddress(request.socket.remoteAddress ?? '');
+  const requester = { principal: context.loginOf(request).principal, host };
+  const decision = authorizer?.decide(requester, operation, resourceType, name);
+  if (decision === undefined || decision.isAllowed) return true;
+  audit?.refusedRoute(`${request.method} ${request.routeOptions.url}`, requester, decision);
+  return false;
+}

@@ -1,0 +1,25 @@
+import type { LocalClient } from '../../client/local/local-client.ts';
+import { EARLIEST, LATEST } from '../../client/offsets.ts';
+
+/**
+ * Where a group continues in each partition of `starts`: at its committed offset, or at the start if it has none or the
+ * log no longer has it.
+ */
+export async function groupOffsets(
+  client: LocalClient,
+  topic: string,
+  committed: ReadonlyMap<number, number>,
+  starts: ReadonlyMap<number, number>,
+): Promise<Map<number, number>> {
+  if (starts.size === 0) return new Map();
+  const [earliest, latest] = await Promise.all(
+    [EARLIEST, LATEST].map((timestamp) => client.listOffsets(topic, [...starts.keys()], timestamp)),
+  );
+  return new Map(
+    [...starts].map(([partition, start]) => {
+      const offset = committed.get(partition) ?? -1;
+      const isThere = offset >= earliest!.get(partition)! && offset <= latest!.get(partition)!;
+      return [partition, isThere ? offset : start];
+    }),
+  );
+}

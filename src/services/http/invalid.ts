@@ -1,0 +1,80 @@
+/** Turns validation errors into messages that name the property and the fix. */
+import type { ErrorObject } from 'ajv';
+import { KafkaError } from '../../../protocol/errors.ts';
+import { closestName } from '../../common/collections/closest-name.ts';
+
+interface Schema {
+  /** Part of Ajv's type. */
+  readonly $async?: boolean;
+  readonly properties?: Readonly<Record<string, unknown>>;
+  readonly description?: string;
+  readonly examples?: readonly unknown[];
+}
+
+const LONGEST_SHOWN = 60;
+
+/**
+ * Makes an INVALID_REQUEST from Ajv's errors. Ajv must run with `verbose`.
+ * @param whole name of the validated part: `the body`
+ * @param member name of its parts: `property`
+ */
+export function invalid(
+  errors: readonly ErrorObject[] | null | undefined,
+  whole: string,
+  member = 'property',
+): KafkaError {
+  // With alternatives (`anyOf`), the last error is about the value that matched none of them.
+  const error = errors?.at(-1);
+  return new KafkaError(
+    'INVALID_REQUEST',
+    error === undefined ? `${whole} is not valid` : sentence(error, whole, member),
+  );
+}
+
+function sentence(error: ErrorObject, whole: string, member: string): string {
+  const { keyword, params, message, data } = error;
+  const schema: Schema = error.parentSchema ?? {};
+  const place = placeOf(error.instancePath, whole);
+  switch (keyword) {
+    case 'additionalProperties': {
+      const names = Object.keys(schema.properties ?? {});
+      const given = String(params.additionalProperty);
+      const close = closestName(given, names);
+      const hint = close === undefined ? `it may have ${names.join(', ')}` : `did you mean ${close}?`;
+      return `${place} has no ${member} ${shown(given)}; ${hint}`;
+    }
+    case 'required':
+      return `${place} lacks the ${member} ${params.missingProperty}${exampleIn(schema)}`;
+    case 'enum':
+      return `${place} is one of ${params.allowedValues.join(', ')}, not ${shown(data)}`;
+    case 'anyOf':
+    case 'pattern':
+      return `${place} is ${shown(data)}, which is not valid. ${schema.description ?? message}.`;
+    case 'type':
+      if (data === null && error.instancePath === '') return `${whole} is missing${exampleIn(schema)}`;
+      return `${place} must be of type ${[params.type].flat().join(' or ')}, not ${shown(data)}`;
+    default:
+      return `${place} ${message}${typeof data === 'object' ? '' : `, not ${shown(data)}`}`;
+  }
+}
+
+function exampleIn({ examples: [example] = [] }: Schema): string {
+  return example === undefined ? '' : `; for example ${JSON.stringify(example)}`;
+}
+
+/** For example, `/records/0/key` becomes `records[0].key`. */
+function placeOf(pointer: string, whole: string): string {
+  if (pointer === '') return whole;
+  const names = pointer.slice(1).split('/');
+  return names
+    .map((name) => name.replaceAll('~1', '/').replaceAll('~0', '~'))
+    .map((name, at) => (/^\d+$/.test(name) ? `[${name}]` : at === 0 ? name : `.${name}`))
+    .join('');
+}
+
+function shown(value: unknown): string {
+  if (Array.isArray(value)) return 'a list';
+  if (typeof value === 'object' && value !== null) return 'an object';
+  if (typeof value !== 'string') return String(value);
+  return JSON.stringify(value.length > LONGEST_SHOWN ? `${value.slice(0, LONGEST_SHOWN)}…` : value);
+}

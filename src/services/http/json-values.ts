@@ -1,0 +1,112 @@
+/**
+ * Converts between bytes and JSON. A string is text. `{"base64": "…"}` stands for bytes that are not text, `{"json":
+ * …}` for the JSON text of its value. Null means no key, or a tombstone.
+ */
+
+import { isUtf8 } from 'node:buffer';
+import { KafkaError } from '../../../protocol/errors.ts';
+import type { RecordHeader } from '../../../protocol/records/record.ts';
+import { type HeadersOf, headerEntries, headersByKey } from '../../client/messages.ts';
+import { parseUntrustedJson } from '../../common/collections/untrusted-json.ts';
+import { isDeeperThan, type JsonPath, JsonText } from './json-text.ts';
+import type { FromSchema } from './open-api/from-schema.ts';
+import type { bytes as bytesSchema, valueFormat } from './open-api/schemas.ts';
+
+export type JsonValue = FromSchema<typeof bytesSchema>;
+
+/** How bytes are shown: as text, as JSON or as base64. The first two only if the bytes are valid text or JSON. */
+export type ValueFormat = FromSchema<typeof valueFormat>;
+
+export type JsonHeaders = HeadersOf<JsonValue>;
+
+/** Uses a simple character loop: with groups, V8 runs out of stack at 16 MB and takes 0.4 s for 4 MB. */
+const BASE64 = /^[A-Za-z0-9+/]*(={0,2})$/;
+/**
+ * JSON parsers in many languages refuse deeper nesting, as Jackson does in Confluent's REST Proxy. Node reads any depth, and it
+ * depends on its version how deep it writes.
+ */
+const MAX_DEPTH = 1000;
+
+/**
+ * Selects each `{"json": …}` of a request, frame or line. It must keep its text, so that `toBytes` stores it unchanged. A header
+ * may be named `json` too.
+ */
+export function isJsonValue(path: JsonPath): boolean {
+  if (path.at(-1) !== 'json') return false;
+  return path.at(-2) === 'key' || path.at(-2) === 'value' || path.slice(0, -2).includes('headers');
+}
+
+/** Throws INVALID_REQUEST for text that UTF-8 cannot represent, and for invalid base64. */
+export function toBytes(value: JsonValue | undefined, what: string): Buffer | null {
+  if (value === undefined || value === null) return null;
+  if (typeof value === 'string') return textBytes(value, what);
+  if ('json' in value) return Buffer.from(jsonText(value.json, what));
+  const bytes = fromBase64(value.base64);
+  if (bytes === null) throw new KafkaError('INVALID_REQUEST', `${what} is not base64`);
+  return bytes;
+}
+
+/** Null for invalid base64. Padding is optional. */
+export function fromBase64(text: string): Buffer | null {
+  const padding = BASE64.exec(text)?.[1];
+  if (padding === undefined || (padding !== '' && text.length % 4 !== 0) || (text.length - padding.length) % 4 === 1) {
+    return null;
+  }
+  return Buffer.from(text, 'base64');
+}
+
+/** Throws INVALID_REQUEST if the value is nested too deeply. */
+export function jsonText(value: unknown, what: string): string {
+  let text: string | undefined;
+  try {
+    text = value instanceof JsonText ? value.text : JSON.stringify(value);
+  } catch (cause) {
+    // Node's stack was too small for it.
+    if (!(cause instanceof RangeError)) throw cause;
+  }
+  if (text === undefined || isDeeperThan(text, MAX_DEPTH)) {
+    throw new KafkaError('INVALID_REQUEST', `${what} is nested more than ${MAX_DEPTH} levels deep`);
+  }
+  return text;
+}
+
+function textBytes(text: string, what: string): Buffer {
+  if (!text.isWellFormed()) {
+    throw new KafkaError('INVALID_REQUEST', `${what} holds half of a surrogate pair, which is no text`);
+  }
+  return Buffer.from(text);
+}
+
+/** Write the result with `stringify`. */
+export function fromBytes(bytes: Buffer | null, format: ValueFormat): JsonValue {
+  if (bytes === null) return null;
+  if (format === 'base64' || !isUtf8(bytes)) return { base64: bytes.toString('base64') };
+  const text = bytes.toString();
+  if (format === 'text') return text;
+  const json = shownJson(text);
+  return json instanceof JsonText ? { json } : text;
+}
+
+/** Undefined if the text is not JSON. JSON that is nested too deeply for the parsers of clients stays a string. */
+export function shownJson(text: string): JsonText | string | undefined {
+  try {
+    parseUntrustedJson(text);
+  } catch {
+    return undefined;
+  }
+  return isDeeperThan(text, MAX_DEPTH) ? text : new JsonText(text);
+}
+
+export function toHeaders(headers: JsonHeaders | undefined, what: string): RecordHeader[] {
+  return headerEntries(headers ?? []).map(([key, value]) => {
+    textBytes(key, `${what} ${JSON.stringify(key)}`);
+    return { key, value: toBytes(value, `${what}.${key}`) };
+  });
+}
+
+export function fromHeaders(
+  headers: readonly RecordHeader[],
+  format: ValueFormat,
+): Record<string, JsonValue | JsonValue[]> {
+  return headersByKey(headers, (value) => fromBytes(value, format));
+}

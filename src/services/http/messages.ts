@@ -1,0 +1,72 @@
+/** Converts between JSON and messages, for all routes. Dialects translate their names to these. */
+import type { ProduceOutcome } from '../../client/delivery.ts';
+import type { ConsumedMessage, Message } from '../../client/messages.ts';
+import type { Scheduler } from '../../common/async/scheduler.ts';
+import type { DecodedMessage } from '../schema-registry/wire.ts';
+import { stringify } from './json-text.ts';
+import { fromBytes, fromHeaders, toBytes, toHeaders, type ValueFormat } from './json-values.ts';
+import type { FromSchema } from './open-api/from-schema.ts';
+import type { record } from './open-api/schemas.ts';
+import { mapInSlices } from './sliced-json.ts';
+
+const HEADER_BYTES = 32;
+/** Longer lists are authorized before they are converted, and are converted in slices. */
+export const MANY_RECORDS = 1000;
+
+/** A message to write. */
+export type JsonRecord = FromSchema<typeof record>;
+
+/**
+ * Throws INVALID_REQUEST for invalid text or base64.
+ * @param where begins the names of properties in errors, for instance `records[0].`
+ */
+export function toMessage({ key, value, headers, partition, timestamp }: JsonRecord, where = '') {
+  return {
+    key: toBytes(key, `${where}key`),
+    value: toBytes(value, `${where}value`),
+    headers: toHeaders(headers, `${where}headers`),
+    partition,
+    timestamp,
+  } satisfies Message;
+}
+
+/** All messages of a list called `records`. */
+export async function toMessages(records: readonly JsonRecord[], scheduler: Scheduler): Promise<Message[]> {
+  const convert = (record: JsonRecord, at: number) => toMessage(record, `records[${at}].`);
+  return records.length > MANY_RECORDS ? mapInSlices(records, convert, scheduler) : records.map(convert);
+}
+
+/**
+ * @param format how keys, values and headers are shown
+ * @param before properties to write first
+ */
+export function toJsonMessage(message: DecodedMessage, format: ValueFormat, before?: object): string {
+  const { topic, partition, offset, timestamp, key, value, headers, keySchema, valueSchema } = message;
+  const json = {
+    ...before,
+    topic,
+    partition,
+    offset,
+    timestamp,
+    key: fromBytes(key, format),
+    value: fromBytes(value, format),
+    headers: fromHeaders(headers, format),
+    keySchema,
+    valueSchema,
+  };
+  // Only this format has `JsonText`, and the built-in function is faster.
+  return format === 'json' ? stringify(json) : JSON.stringify(json);
+}
+
+/** The size of a message's key, value and headers, with what the object of each header takes. */
+export function messageBytes({ key, value, headers }: ConsumedMessage): number {
+  let bytes = (key?.length ?? 0) + (value?.length ?? 0);
+  for (const header of headers) bytes += HEADER_BYTES + header.key.length + (header.value?.length ?? 0);
+  return bytes;
+}
+
+/** Formats a record's result as JSON: its offset or an error. */
+export function toJsonOutcome({ partition, offset, timestamp, error }: ProduceOutcome) {
+  if (error === null) return { partition, offset, timestamp };
+  return { partition, error: error.error, errorCode: error.errorCode, detail: error.message };
+}

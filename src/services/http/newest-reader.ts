@@ -1,0 +1,248 @@
+/** Reads a topic backwards, for `/consume` with `order=newest`. */
+import type { KafkaError } from '../../../protocol/errors.ts';
+import type { FetchedPartition } from '../../client/fetch.ts';
+import type { LocalClient } from '../../client/local/local-client.ts';
+import type { ConsumedMessage } from '../../client/messages.ts';
+import { EARLIEST, type Isolation } from '../../client/offsets.ts';
+import type { Slices } from '../../common/async/scheduler.ts';
+import type { Clock } from '../../common/platform/clock.ts';
+import { messageBytes } from './messages.ts';
+import type { Admitted } from './server/admission.ts';
+import type { MessageReader, ReadLimits } from './topic-reader.ts';
+
+export interface NewestReaderOptions {
+  readonly client: Pick<LocalClient, 'fetch' | 'listOffset'>;
+  readonly clock: Clock;
+  readonly slices: Slices;
+  readonly topic: string;
+  /** In each partition, the offset of its first message and the offset below which to read. */
+  readonly ranges: ReadonlyMap<number, { readonly start: number; readonly end: number }>;
+  readonly isolation: Isolation;
+  /** Counts messages that wait until those of other partitions were returned. */
+  readonly memory: Pick<Admitted, 'grow' | 'shrink'>;
+}
+
+/** The unread part of a partition. */
+interface Tail {
+  readonly partition: number;
+  start: number;
+  /** Everything from here on was read. */
+  end: number;
+  /** How many offsets the next read covers; 0 before the first. */
+  span: number;
+  /** Read, but not returned yet. In the order of their offsets. */
+  messages: ConsumedMessage[];
+}
+
+/**
+ * After this time, a read stops fetching as soon as it has made progress. Gigabytes may belong to aborted transactions, and it
+ * then has no messages.
+ */
+const MAX_READ_MS = 5000;
+/** The least that a fetch reads of a partition. Most batches are smaller, and others are read one at a time. */
+const MIN_PARTITION_BYTES = 65_536;
+/** Half of the records and headers at which an excerpt ends (ADR 0064). */
+const MANY_HEADERS = 10_000;
+
+/**
+ * A fetch can only read forward. So this reader fetches the last offsets of a partition, then those before them, and so on.
+ * It reads more offsets each time, because a compacted topic can have large gaps, and fewer after it met too many bytes.
+ */
+export class NewestReader implements MessageReader {
+  readonly #options: NewestReaderOptions;
+  readonly #tails: ReadonlyMap<number, Tail>;
+  leftOut = 0;
+  /** Counted in `memory`. */
+  #heldBytes = 0;
+
+  constructor(options: NewestReaderOptions) {
+    this.#options = options;
+    const ranges = [...options.ranges].sort(([a], [b]) => a - b);
+    this.#tails = new Map(
+      ranges.map(([partition, { start, end }]) => [partition, { partition, start, end, span: 0, messages: [] }]),
+    );
+  }
+
+  /** The offsets below which to go on. */
+  get offsets(): ReadonlyMap<number, number> {
+    return new Map(
+      [...this.#tails].map(([partition, { end, messages }]) => [partition, (messages.at(-1)?.offset ?? end - 1) + 1]),
+    );
+  }
+
+  async hasMore(): Promise<boolean> {
+    return [...this.#tails.values()].some(({ start, end, messages }) => messages.length > 0 || end > start);
+  }
+
+  unread(messages: readonly ConsumedMessage[]): void {
+    for (const { partition, offset } of messages.toReversed()) {
+      Object.assign(this.#tails.get(partition)!, { end: offset + 1, messages: [] });
+    }
+  }
+
+  /**
+   * Returns the newest messages, merged by timestamp. Those of a partition stay in order. Ends early if there is no
+   * memory or time to fetch the next message of each partition.
+   */
+  async read(limits: ReadLimits): Promise<ConsumedMessage[]> {
+    try {
+      return await this.#read(limits);
+    } finally {
+      this.#hold(0);
+    }
+  }
+
+  async #read(limits: ReadLimits): Promise<ConsumedMessage[]> {
+    const { clock, slices } = this.#options;
+    const endMs = clock.monotonic() + MAX_READ_MS;
+    const startOffsets = this.offsets;
+    // The next request knows only the offsets, so it would repeat all fetches that have not moved one.
+    const hasTime = (): boolean =>
+      clock.monotonic() < endMs ||
+      [...this.offsets].every(([partition, offset]) => offset === startOffsets.get(partition));
+    const taken: ConsumedMessage[] = [];
+    let bytes = 0;
+    /** Whether the next message of each partition is known. */
+    let isComplete = false;
+    let hasMemory = true;
+    while (bytes < limits.maxBytes) {
+      if (slices.isOver) await slices.pause();
+      if (!isComplete) {
+        const unknown = [...this.#tails.values()].filter(isUnknown);
+        isComplete = unknown.length === 0;
+        if (!isComplete && hasMemory && hasTime()) {
+          await this.#fetch(unknown, limits);
+          hasMemory = this.#hold(this.#waitingBytes());
+          continue;
+        }
+        if (!isComplete && taken.length > 0) break;
+      }
+      const newest = this.#newest();
+      if (newest === undefined || taken.length === limits.maxMessages) break;
+      const message = newest.messages.pop()!;
+      taken.push(message);
+      bytes += messageBytes(message);
+      isComplete &&= newest.messages.length > 0;
+    }
+    return taken;
+  }
+
+  /** The partition with the newest message. */
+  #newest(): Tail | undefined {
+    let newest: Tail | undefined;
+    let newestMs = Number.NEGATIVE_INFINITY;
+    for (const tail of this.#tails.values()) {
+      const timestamp = tail.messages.at(-1)?.timestamp ?? Number.NEGATIVE_INFINITY;
+      if (timestamp > newestMs) [newest, newestMs] = [tail, timestamp];
+    }
+    return newest;
+  }
+
+  async #fetch(tails: readonly Tail[], { maxMessages: wanted, maxBytes, signal, wants }: ReadLimits): Promise<void> {
+    const { client, topic, isolation } = this.#options;
+    const maxPartitionBytes = Math.max(MIN_PARTITION_BYTES, Math.ceil(maxBytes / tails.length));
+    // One more, to know whether there are more.
+    const maxMessages = wanted + 1;
+    for (const tail of tails) tail.span ||= Math.ceil(wanted / this.#tails.size) + 1;
+    const fetched = await client.fetch({
+      partitions: tails.map(({ partition, start, end, span }) => ({
+        topic,
+        partition,
+        offset: Math.max(start, end - span),
+      })),
+      maxMessages,
+      maxBytes,
+      maxPartitionBytes,
+      isolation,
+      signal,
+      wants,
+    });
+    // A fetch returns at least one batch, if there is any.
+    const isNothingThere = fetched.every(
+      ({ fetchOffset, nextOffset, error }) => error === null && nextOffset === fetchOffset,
+    );
+    const limits = { maxMessages, maxBytes: maxPartitionBytes };
+    for (const each of fetched) {
+      const tail = this.#tails.get(each.partition)!;
+      if (each.error !== null) await this.#findStart(tail, each.fetchOffset, each.error);
+      else if (each.nextOffset >= tail.end || isNothingThere) this.leftOut += takeMessages(tail, each, limits);
+      else comeCloser(tail, each, limits);
+    }
+  }
+
+  /** Retention may have removed the oldest messages in the meantime. */
+  async #findStart(tail: Tail, fetchOffset: number, error: KafkaError): Promise<void> {
+    if (error.error !== 'OFFSET_OUT_OF_RANGE') throw error;
+    const { client, topic } = this.#options;
+    tail.start = await client.listOffset(topic, tail.partition, EARLIEST);
+    if (tail.start <= fetchOffset) throw error;
+  }
+
+  /** The size of the messages that were read but not returned. */
+  #waitingBytes(): number {
+    let bytes = 0;
+    for (const { messages } of this.#tails.values()) for (const message of messages) bytes += messageBytes(message);
+    return bytes;
+  }
+
+  /** Returns false if there is no memory for so many bytes. */
+  #hold(bytes: number): boolean {
+    const { memory } = this.#options;
+    const more = bytes - this.#heldBytes;
+    if (more > 0 && !memory.grow(more)) return false;
+    if (more < 0) memory.shrink(-more);
+    this.#heldBytes = bytes;
+    return true;
+  }
+}
+
+/** Whether the next message must be fetched. */
+function isUnknown({ start, end, messages }: Tail): boolean {
+  return messages.length === 0 && end > start;
+}
+
+/** The limits of a fetch. */
+type FetchLimits = Pick<ReadLimits, 'maxMessages' | 'maxBytes'>;
+
+/**
+ * All messages from the fetched offset to the tail's end were read. Returns the number of messages that were left out, or
+ * slightly more if others follow behind the tail's end.
+ */
+function takeMessages(tail: Tail, fetched: FetchedPartition, limits: FetchLimits): number {
+  const { messages, leftOut, fetchOffset } = fetched;
+  const count = Math.min(leftOut, tail.end - fetchOffset);
+  tail.messages = messages.filter(({ offset }) => offset < tail.end);
+  tail.end = fetchOffset;
+  const isGap = tail.messages.length + count < tail.span / 2;
+  tail.span = isGap ? tail.span * 2 : fittingMessages(fetched, limits);
+  return count;
+}
+
+/**
+ * The fetch ended before the tail's end. If it was full of messages, the next one covers as many as fit. Otherwise a gap or a
+ * large batch follows, and the next one begins there.
+ */
+function comeCloser(tail: Tail, fetched: FetchedPartition, limits: FetchLimits): void {
+  const { messages, leftOut, bytes, fetchOffset, nextOffset } = fetched;
+  // Other partitions used up the limit.
+  if (nextOffset === fetchOffset) return;
+  const rest = tail.end - nextOffset;
+  const isFull = bytes > limits.maxBytes / 2 || messages.length + leftOut >= limits.maxMessages;
+  if (isFull) tail.span = Math.min(rest, fittingMessages(fetched, limits));
+  else tail.span = hasManyHeaders(messages) ? Math.min(rest, messages.length) : rest;
+}
+
+/** Headers can end a fetch long before its limits of bytes and messages. */
+function hasManyHeaders(messages: readonly ConsumedMessage[]): boolean {
+  return messages.reduce((sum, { headers }) => sum + headers.length, 0) >= MANY_HEADERS;
+}
+
+/** How many messages of this size surely fit into a fetch: half of it, because it ends with a whole batch. */
+function fittingMessages(
+  { messages, leftOut, bytes, fetchOffset, nextOffset }: FetchedPartition,
+  { maxMessages, maxBytes }: FetchLimits,
+): number {
+  // Aborted messages are not counted.
+  const averageBytes = bytes / (messages.length + leftOut || nextOffset - fetchOffset);
+  return Math.max(1, Math.min(maxMessages, Math.floor(maxBytes / 2 / averageBytes)));
+}

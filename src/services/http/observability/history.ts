@@ -1,0 +1,110 @@
+/** The broker's work during the last hour, for plots. */
+import type { Activity } from '../../../broker/node/metrics/activity.ts';
+import type { Clock, Timer } from '../../../common/platform/clock.ts';
+import type { history as historySchema } from '../open-api/broker.ts';
+import type { FromSchema } from '../open-api/from-schema.ts';
+
+/** The key under which other brokers read the columns as JSON. They have up to 31 KB. */
+export const HISTORY_REPORT = 'samsa.report.history';
+
+const INTERVAL_MS = 10_000;
+const MAX_SAMPLES = 360;
+/** The share of requests that are not slower than the times in a sample. */
+const QUANTILE = 0.99;
+
+type Columns = FromSchema<typeof historySchema>;
+/** An interval. */
+type Sample = { readonly [Name in Exclude<keyof Columns, 'intervalMs'>]: Columns[Name][number] };
+
+/** Takes a sample every ten seconds until it is closed. */
+export class History {
+  readonly #activity: Activity;
+  readonly #clock: Clock;
+  readonly #samples: Sample[] = [];
+  #last: Reading;
+  #timer: Timer;
+
+  constructor(activity: Activity, clock: Clock) {
+    this.#activity = activity;
+    this.#clock = clock;
+    this.#last = readingOf(activity, clock);
+    this.#timer = this.#next();
+  }
+
+  /** The samples, oldest first. */
+  columns(): Columns {
+    const column = <Name extends keyof Sample>(name: Name) => this.#samples.map((sample) => sample[name]);
+    return {
+      intervalMs: INTERVAL_MS,
+      seconds: column('seconds'),
+      messagesIn: column('messagesIn'),
+      bytesIn: column('bytesIn'),
+      bytesOut: column('bytesOut'),
+      produceMs: column('produceMs'),
+      fetchMs: column('fetchMs'),
+      residentBytes: column('residentBytes'),
+      cpu: column('cpu'),
+    };
+  }
+
+  close(): void {
+    this.#timer.cancel();
+  }
+
+  #next(): Timer {
+    const sample = (): void => {
+      this.#timer = this.#next();
+      const now = readingOf(this.#activity, this.#clock);
+      this.#samples.push(sampleBetween(this.#last, now, this.#activity));
+      if (this.#samples.length > MAX_SAMPLES) this.#samples.shift();
+      this.#last = now;
+    };
+    return this.#clock.after(INTERVAL_MS, sample, 'upkeep');
+  }
+}
+
+/** Counters at one moment. */
+type Reading = ReturnType<typeof readingOf>;
+
+function readingOf({ traffic, produceTimes, fetchTimes }: Activity, clock: Clock) {
+  const { user, system } = process.cpuUsage();
+  return {
+    nowMs: clock.now(),
+    monotonicMs: clock.monotonic(),
+    traffic: { ...traffic },
+    produces: produceTimes.snapshot(),
+    fetches: fetchTimes.snapshot(),
+    cpuSeconds: (user + system) / 1e6,
+  };
+}
+
+function sampleBetween(before: Reading, after: Reading, { produceTimes, fetchTimes }: Activity): Sample {
+  // A timer can be late.
+  const elapsedSeconds = (after.monotonicMs - before.monotonicMs) / 1000;
+  const rate = (name: keyof Reading['traffic']): number =>
+    rounded((after.traffic[name] - before.traffic[name]) / elapsedSeconds);
+  return {
+    seconds: Math.round(after.nowMs / 1000),
+    messagesIn: rate('messagesIn'),
+    bytesIn: rate('bytesIn'),
+    bytesOut: rate('bytesOut'),
+    produceMs: rounded(produceTimes.quantileSince(before.produces, QUANTILE)),
+    fetchMs: rounded(fetchTimes.quantileSince(before.fetches, QUANTILE)),
+    residentBytes: residentBytes(),
+    cpu: rounded((after.cpuSeconds - before.cpuSeconds) / elapsedSeconds),
+  };
+}
+
+/** 0 if the process has run out of file descriptors, since Linux reports its size in a file. */
+function residentBytes(): number {
+  try {
+    return process.memoryUsage.rss();
+  } catch {
+    return 0;
+  }
+}
+
+/** To hundredths. */
+function rounded<T extends number | null>(value: T): T | number {
+  return value === null ? value : Math.round(value * 100) / 100;
+}

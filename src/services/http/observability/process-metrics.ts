@@ -1,0 +1,145 @@
+/**
+ * Process metrics with prom-client's names. Its own collectors watch the garbage collector and the event loop until the
+ * process ends, which would leak when tests start many brokers.
+ */
+import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8';
+import { counter, gauge, type MetricFamily, type Sample } from '../../../broker/node/metrics/metric-family.ts';
+import {
+  GC_BUCKETS_SECONDS,
+  loopDelayMs,
+  type ProcessWatch,
+  processStartMs,
+  procFigures,
+} from '../../../common/platform/process-watch.ts';
+
+export async function processMetrics(watch: ProcessWatch): Promise<MetricFamily[]> {
+  return [
+    ...ofSystem(),
+    ...(await ofProc()),
+    ...(await ofLoop(watch)),
+    ...ofHeap(),
+    ofCollector(watch),
+    ...ofJava(watch),
+    ofNode(),
+  ];
+}
+
+function ofSystem(): MetricFamily[] {
+  const { user, system } = process.cpuUsage();
+  return [
+    counter('process_cpu_user_seconds_total', 'Seconds of CPU in user mode', user / 1e6),
+    counter('process_cpu_system_seconds_total', 'Seconds of CPU in the kernel', system / 1e6),
+    counter('process_cpu_seconds_total', 'Seconds of CPU', (user + system) / 1e6),
+    gauge(
+      'process_start_time_seconds',
+      'When the process began, in seconds since the epoch',
+      Math.round(processStartMs() / 1000),
+    ),
+    gauge('process_resident_memory_bytes', 'Resident memory of the process', process.memoryUsage.rss()),
+  ];
+}
+
+async function ofProc(): Promise<MetricFamily[]> {
+  const known = await procFigures();
+  if (known === null) return [];
+  return [
+    gauge('process_virtual_memory_bytes', 'Virtual memory of the process', known.virtualBytes),
+    gauge('process_heap_bytes', 'Size of the data segment', known.dataBytes),
+    gauge('process_open_fds', 'File descriptors that are open', known.openFiles),
+    gauge('process_max_fds', 'The maximum number of open file descriptors', known.mostFiles),
+    gauge('jvm_threads_current', 'Threads of the process', known.threads),
+    ...(known.disk === undefined
+      ? []
+      : [
+          gauge('kafka_server_kafkaserver_linux_disk_read_bytes', 'Bytes read from disks', known.disk.readBytes),
+          gauge('kafka_server_kafkaserver_linux_disk_write_bytes', 'Bytes written to disks', known.disk.writtenBytes),
+        ]),
+  ];
+}
+
+async function ofLoop(watch: ProcessWatch): Promise<MetricFamily[]> {
+  const resources = new Map<string, number>();
+  const active = process.getActiveResourcesInfo();
+  for (const type of active) resources.set(type, (resources.get(type) ?? 0) + 1);
+  return [
+    gauge('nodejs_eventloop_lag_seconds', 'Delay of the event loop now', (await loopDelayMs()) / 1000),
+    ...Object.entries(watch.takeLoopDelays()).map(([name, seconds]) =>
+      gauge(`nodejs_eventloop_lag_${name}_seconds`, `Delay of the event loop since the last scrape: ${name}`, seconds),
+    ),
+    gauge('samsa_event_loop_idle_ratio', 'Idle time of the event loop since the last scrape', watch.takeIdleShare()),
+    gauge(
+      'nodejs_active_resources',
+      'What keeps the event loop alive, by type',
+      [...resources].map(([type, value]) => ({ labels: { type }, value })),
+    ),
+    gauge('nodejs_active_resources_total', 'What keeps the event loop alive', active.length),
+  ];
+}
+
+function ofHeap(): MetricFamily[] {
+  const { heapTotal, heapUsed, external } = process.memoryUsage();
+  const spaces = getHeapSpaceStatistics();
+  const ofSpaces = (what: string, read: (space: (typeof spaces)[number]) => number): MetricFamily =>
+    gauge(
+      `nodejs_heap_space_size_${what}_bytes`,
+      `Bytes of the spaces of the heap: ${what}`,
+      spaces.map((space) => ({ labels: { space: space.space_name.replace(/_space$/, '') }, value: read(space) })),
+    );
+  return [
+    gauge('nodejs_heap_size_total_bytes', 'Bytes of the heap', heapTotal),
+    gauge('nodejs_heap_size_used_bytes', 'Bytes of the heap that are used', heapUsed),
+    gauge('nodejs_external_memory_bytes', 'Bytes outside the heap that belong to objects in it', external),
+    ofSpaces('total', ({ space_size }) => space_size),
+    ofSpaces('used', ({ space_used_size }) => space_used_size),
+    ofSpaces('available', ({ space_available_size }) => space_available_size),
+  ];
+}
+
+function ofCollector({ gc }: ProcessWatch): MetricFamily {
+  const samples: Sample[] = [];
+  for (const [kind, { counts, seconds }] of gc) {
+    let count = 0;
+    for (const [at, inBucket] of counts.entries()) {
+      count += inBucket;
+      samples.push({ suffix: '_bucket', labels: { kind, le: GC_BUCKETS_SECONDS[at] ?? '+Inf' }, value: count });
+    }
+    samples.push({ suffix: '_sum', labels: { kind }, value: seconds });
+    samples.push({ suffix: '_count', labels: { kind }, value: count });
+  }
+  return {
+    name: 'nodejs_gc_duration_seconds',
+    help: 'Garbage collections, by kind',
+    type: 'histogram',
+    samples,
+  };
+}
+
+/** Node's heap and garbage collector under the names that Kafka's dashboards ask for. */
+function ofJava({ gc }: ProcessWatch): MetricFamily[] {
+  const { heapUsed, external } = process.memoryUsage();
+  const limit = getHeapStatistics().heap_size_limit;
+  return [
+    gauge('jvm_memory_used_bytes', 'Memory of objects, in the heap and outside', [
+      { labels: { area: 'heap' }, value: heapUsed },
+      { labels: { area: 'nonheap' }, value: external },
+    ]),
+    ...['jvm_memory_max_bytes', 'jvm_memory_bytes_max'].map((name) =>
+      gauge(name, 'The largest size of the heap', [{ labels: { area: 'heap' }, value: limit }]),
+    ),
+    {
+      name: 'jvm_gc_collection_seconds',
+      help: 'Garbage collections, by kind',
+      type: 'summary',
+      samples: [...gc].flatMap(([kind, { counts, seconds }]): Sample[] => [
+        { suffix: '_sum', labels: { gc: kind }, value: seconds },
+        { suffix: '_count', labels: { gc: kind }, value: counts.reduce((sum, count) => sum + count, 0) },
+      ]),
+    },
+  ];
+}
+
+function ofNode(): MetricFamily {
+  const { version } = process;
+  const [major = '', minor = '', patch = ''] = version.slice(1).split('.');
+  return gauge('nodejs_version_info', 'The version of Node', [{ labels: { version, major, minor, patch }, value: 1 }]);
+}

@@ -1,0 +1,28 @@
+import type { Broker } from '../../../broker/node/broker.ts';
+import type { throttledClient } from '../open-api/cluster.ts';
+import type { FromSchema } from '../open-api/from-schema.ts';
+
+/** The key under which other brokers read `throttledClients` (ADR 0054). */
+export const THROTTLED_REPORT = 'samsa.report.throttled';
+
+/** A report has at most 32,767 bytes. */
+const MOST_CLIENTS = 30;
+const MOST_NAME_CHARS = 64;
+
+/** The clients that this broker has throttled in the last windows, those that wait longest first. */
+export function throttledClients(quotas: Broker['quotas']): FromSchema<typeof throttledClient>[] {
+  return quotas
+    .usage()
+    .filter(({ throttleMs }) => throttleMs > 0)
+    .sort((a, b) => b.throttleMs - a.throttleMs)
+    .slice(0, MOST_CLIENTS)
+    .map(({ kind: quota, user, clientId, ip, limit, rate, throttleMs }) => ({
+      user: user.slice(0, MOST_NAME_CHARS),
+      clientId: clientId.slice(0, MOST_NAME_CHARS),
+      ip,
+      quota,
+      limit,
+      rate,
+      throttleMs: Math.round(throttleMs),
+    }));
+}

@@ -1,0 +1,77 @@
+/** The OpenAPI 3.1 document, generated from the schemas of the routes, and a page that shows it. */
+import Fastify, { type FastifyInstance, type RouteOptions } from 'fastify';
+import packageJson from '../../../../package.json' with { type: 'json' };
+import type { BrokerConfig } from '../../../broker/config/broker-config.ts';
+import { WITHOUT_COMPILERS } from '../schemas.ts';
+import { apiPage, type Document } from './api-page.ts';
+
+const LOGIN = ' Requests need the name and the password of a user of the broker: `curl -u alice:secret …`.';
+const BASIC = { type: 'http', scheme: 'basic', description: 'A user of the broker' } as const;
+const BEARER = {
+  type: 'http',
+  scheme: 'bearer',
+  bearerFormat: 'JWT',
+  description: 'If OAUTHBEARER is enabled',
+} as const;
+
+/**
+ * Call it before the routes are registered, since it watches them. Call the returned function after them, to add the
+ * document's own routes. The generator is loaded when the document is first read.
+ */
+export function openApi(app: FastifyInstance, config: Pick<BrokerConfig, 'roles' | 'httpAuthentication'>): () => void {
+  const routes: RouteOptions[] = [];
+  app.addHook('onRoute', (route) => void routes.push(route));
+  return () => {
+    let document: Promise<Document> | undefined;
+    const documentOnce = (): Promise<Document> => {
+      document ??= documentOf(routes, config);
+      return document;
+    };
+    let page: string | undefined;
+    app.get('/openapi.json', { schema: { hide: true } }, documentOnce);
+    app.get('/docs', { schema: { hide: true } }, async (_request, reply) => {
+      page ??= apiPage(await documentOnce());
+      return reply
+        .type('text/html; charset=utf-8')
+        .header('content-security-policy', "default-src 'none'; style-src 'unsafe-inline'")
+        .send(page);
+    });
+  };
+}
+
+/** The generator describes only routes that are added after it. So they are added again, to an app that serves nobody. */
+async function documentOf(
+  routes: readonly RouteOptions[],
+  { roles, httpAuthentication }: Pick<BrokerConfig, 'roles' | 'httpAuthentication'>,
+): Promise<Document> {
+  const { default: swagger } = await import('@fastify/swagger');
+  const needsLogin = httpAuthentication !== null;
+  const purpose = roles.broker
+    ? 'Topics, records and streams of a Kafka broker as JSON.'
+    : 'Health and metrics of a Kafka controller.';
+  const app = Fastify({ exposeHeadRoutes: false, schemaController: WITHOUT_COMPILERS });
+  app.setValidatorCompiler(() => () => true);
+  app.setSerializerCompiler(() => JSON.stringify);
+  await app.register(swagger, {
+    openapi: {
+      openapi: '3.1.0',
+      info: {
+        title: 'Samsa',
+        version: packageJson.version,
+        description: `${purpose}${needsLogin ? LOGIN : ''}`,
+        license: { name: 'Apache-2.0', identifier: 'Apache-2.0' },
+      },
+      ...(needsLogin
+        ? {
+            components: { securitySchemes: { basic: BASIC, bearer: BEARER } },
+            security: [{ basic: [] }, { bearer: [] }],
+          }
+        : {}),
+    },
+  });
+  for (const { method, url, schema = {}, handler } of routes) {
+    if (schema.hide !== true) app.route({ method, url, schema, handler });
+  }
+  await app.ready();
+  return app.swagger();
+}

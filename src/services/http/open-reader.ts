@@ -1,0 +1,131 @@
+/** Finds the messages that a request to `/consume` asks for. */
+import { KafkaError } from '../../../protocol/errors.ts';
+import { committedOffsets } from '../../client/groups/committed-offsets.ts';
+import type { LocalClient } from '../../client/local/local-client.ts';
+import { parseTime } from '../../client/offset-spec.ts';
+import { EARLIEST, LATEST } from '../../client/offsets.ts';
+import type { Slices } from '../../common/async/scheduler.ts';
+import type { Clock } from '../../common/platform/clock.ts';
+import { groupOffsets } from './group-offsets.ts';
+import { NewestReader } from './newest-reader.ts';
+import type { consumeQuery } from './open-api/consume.ts';
+import type { FromSchema } from './open-api/from-schema.ts';
+import type { Admitted } from './server/admission.ts';
+import { type MessageReader, startingOffsets, TopicReader } from './topic-reader.ts';
+
+export type ConsumeQuery = FromSchema<ReturnType<typeof consumeQuery>>;
+
+export interface ReaderPorts {
+  readonly client: LocalClient;
+  readonly clock: Clock;
+  readonly slices: Slices;
+  readonly memory: Admitted;
+}
+
+/** Rejects with INVALID_REQUEST if the parameters contradict each other, and with UNKNOWN_TOPIC_OR_PARTITION. */
+export async function openReader(wanted: ConsumeQuery, ports: ReaderPorts): Promise<MessageReader> {
+  refuseContradictions(wanted);
+  return wanted.order === 'newest' ? newestReader(wanted, ports) : oldestReader(wanted, ports);
+}
+
+function refuseContradictions({ order, offset, since, group, wait }: ConsumeQuery): void {
+  const refuse = (sentence: string): never => {
+    throw new KafkaError('INVALID_REQUEST', sentence);
+  };
+  if (order === 'newest') {
+    const other = group !== undefined ? 'group' : wait > 0 ? 'wait' : undefined;
+    if (other !== undefined) refuse(`${other} cannot be used with order=newest`);
+    return;
+  }
+  if (since !== undefined && offset !== undefined) refuse('since and offset exclude each other');
+  if (since !== undefined && group !== undefined) refuse(`the group ${group} decides the offset; leave out since`);
+  if (group !== undefined && offset !== undefined && offset !== 'earliest' && offset !== 'latest') {
+    refuse(`the group ${group} decides the offset; leave out offset=${offset}`);
+  }
+}
+
+function partitionsOf({ partition }: ConsumeQuery): number[] | undefined {
+  return partition === undefined ? undefined : [partition];
+}
+
+async function newestReader(wanted: ConsumeQuery, ports: ReaderPorts): Promise<MessageReader> {
+  const { client } = ports;
+  const { topic, offset = 'latest', isolation } = wanted;
+  const below = await startingOffsets(client, topic, offset, partitionsOf(wanted), isolation);
+  const partitions = [...below.keys()];
+  const [earliest, latest] = await Promise.all([
+    client.listOffsets(topic, partitions, EARLIEST),
+    offset === 'latest' ? below : client.listOffsets(topic, partitions, LATEST, isolation),
+  ]);
+  const [since, until] = await Promise.all([
+    offsetsAt('since', wanted, partitions, ports),
+    offsetsAt('until', wanted, partitions, ports),
+  ]);
+  const ranges = new Map(
+    partitions.map((partition) => {
+      const end = Math.min(below.get(partition)!, latest.get(partition)!, until?.get(partition) ?? Infinity);
+      const start = Math.max(earliest.get(partition)!, Math.min(since?.get(partition) ?? 0, end));
+      return [partition, { start, end: Math.max(start, end) }];
+    }),
+  );
+  return new NewestReader({ ...ports, topic, isolation, ranges });
+}
+
+async function oldestReader(wanted: ConsumeQuery, ports: ReaderPorts): Promise<MessageReader> {
+  const { client, clock } = ports;
+  const { topic, offset = 'earliest', since, group, isolation } = wanted;
+  const start = since === undefined ? offset : 'latest';
+  let offsets: ReadonlyMap<number, number> = await startingOffsets(
+    client,
+    topic,
+    start,
+    partitionsOf(wanted),
+    isolation,
+  );
+  const partitions = [...offsets.keys()];
+  const starts = await offsetsAt('since', wanted, partitions, ports);
+  if (starts !== undefined) {
+    offsets = new Map([...offsets].map(([partition, end]) => [partition, Math.min(starts.get(partition)!, end)]));
+  }
+  if (group !== undefined) offsets = await committedStarts(client, group, topic, offsets);
+  const until = await offsetsAt('until', wanted, partitions, ports);
+  return new TopicReader({ client, clock, topic, offsets, until, isolation });
+}
+
+function timestampOf(name: string, time: string, nowMs: number): number {
+  const timestamp = /^\d{1,15}$/.test(time) ? Number(time) : parseTime(time, nowMs);
+  if (timestamp !== undefined) return timestamp;
+  const given = JSON.stringify(time);
+  throw new KafkaError(
+    'INVALID_REQUEST',
+    `${name} is ${given}; write milliseconds since 1970, a date such as 2026-01-31T12:00:00Z, or 5m for five minutes ago`,
+  );
+}
+
+/**
+ * The first message of the parameter's time or later in each partition; infinite if there is none. Undefined without the
+ * parameter.
+ */
+async function offsetsAt(
+  name: 'since' | 'until',
+  wanted: ConsumeQuery,
+  partitions: readonly number[],
+  { client, clock }: ReaderPorts,
+): Promise<ReadonlyMap<number, number> | undefined> {
+  const { topic, isolation, [name]: time } = wanted;
+  if (time === undefined) return undefined;
+  const found = await client.listOffsets(topic, partitions, timestampOf(name, time, clock.now()), isolation);
+  return new Map([...found].map(([partition, offset]) => [partition, offset < 0 ? Infinity : offset]));
+}
+
+/** Replaces the starts of partitions in which the group has committed an offset. */
+async function committedStarts(
+  client: LocalClient,
+  group: string,
+  topic: string,
+  starts: ReadonlyMap<number, number>,
+): Promise<ReadonlyMap<number, number>> {
+  const places = [...starts.keys()].map((partition) => ({ topic, partition }));
+  const committed = [...(await committedOffsets(client.cluster, group, places)).values()];
+  return groupOffsets(client, topic, new Map(committed.map((each) => [each.partition, each.offset])), starts);
+}

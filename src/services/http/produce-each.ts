@@ -1,0 +1,25 @@
+import type { ProduceOutcome } from '../../client/delivery.ts';
+import type { LocalClient } from '../../client/local/local-client.ts';
+import type { Message } from '../../client/messages.ts';
+import type { ProduceOptions } from '../../client/producer.ts';
+
+/**
+ * Produces records of a stream, each of which fails alone. Returns the result of each, or why there is none: the record is
+ * invalid, or its topic cannot be written.
+ */
+export async function produceEach(
+  client: LocalClient,
+  topic: string,
+  records: readonly (Message | Error)[],
+  options?: ProduceOptions,
+): Promise<(ProduceOutcome | Error)[]> {
+  const messages = records.flatMap((record) => (record instanceof Error ? [] : [record]));
+  const outcomes = await client
+    .produce(topic, messages, { ...options, failsAlone: true })
+    .catch((failure: Error) => failure);
+  let next = 0;
+  return records.map((record) => {
+    if (record instanceof Error) return record;
+    return outcomes instanceof Error ? outcomes : outcomes[next++]!;
+  });
+}

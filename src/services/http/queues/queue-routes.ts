@@ -1,0 +1,69 @@
+/** Queues for those who run them: the state, the settings, and dead letters. */
+import type { FastifyInstance } from 'fastify';
+import { sendBack } from '../../../client/share/dead-letters.ts';
+import { prepareQueue } from '../../../client/share/queue-settings.ts';
+import { describeQueue } from '../../../client/share/queue-state.ts';
+import type { HttpContext } from '../context.ts';
+import type { FromSchema } from '../open-api/from-schema.ts';
+import { deadLetter, queueDetails, queueParams, queueSettings, sentBack } from '../open-api/queues.ts';
+import { failures } from '../open-api/schemas.ts';
+import { workerRoutes } from './worker-routes.ts';
+
+interface QueueRoute {
+  Params: FromSchema<typeof queueParams>;
+}
+
+export function queueRoutes(app: FastifyInstance, context: HttpContext): void {
+  workerRoutes(app, context);
+
+  app.get<QueueRoute>(
+    '/queues/:queue',
+    {
+      schema: {
+        operationId: 'describeQueue',
+        summary: 'What waits in a queue, what is in flight, and what fails',
+        description: '`/groups` lists queues, with the type `share`, and resets or deletes them.',
+        params: queueParams,
+        response: { 200: { description: 'The queue', ...queueDetails }, ...failures },
+      },
+    },
+    (request): Promise<FromSchema<typeof queueDetails>> =>
+      describeQueue(context.clientOf(request).cluster, request.params.queue),
+  );
+
+  app.post<QueueRoute & { Body: FromSchema<typeof queueSettings> }>(
+    '/queues/:queue/settings',
+    {
+      schema: {
+        operationId: 'configureQueue',
+        summary: 'Change settings of a queue, which need not exist yet',
+        description: 'They are configs of the share group, and apply to the workers of all languages.',
+        params: queueParams,
+        body: queueSettings,
+        response: { 204: { description: 'The settings are in effect', type: 'null' }, ...failures },
+      },
+    },
+    async (request, reply) => {
+      await prepareQueue(context.clientOf(request).cluster, request.params.queue, request.body, (refusal) => {
+        throw refusal;
+      });
+      reply.status(204);
+    },
+  );
+
+  app.post<QueueRoute & { Body: FromSchema<typeof deadLetter> }>(
+    '/queues/:queue/send-back',
+    {
+      schema: {
+        operationId: 'sendBack',
+        summary: 'Write a dead letter to its topic again',
+        description: 'It is a new message, which all readers of the topic get. The dead letter stays.',
+        params: queueParams,
+        body: deadLetter,
+        response: { 200: { description: 'The new message', ...sentBack }, ...failures },
+      },
+    },
+    (request): Promise<FromSchema<typeof sentBack>> =>
+      sendBack(context.clientOf(request).cluster, request.params.queue, request.body),
+  );
+}

@@ -1,0 +1,45 @@
+import { KafkaError } from '../../../../protocol/errors.ts';
+import type { Delivery, Lock } from '../../../client/share/lock.ts';
+import type { Random } from '../../../common/platform/random.ts';
+
+/**
+ * The locks that workers hold through this broker, by receipt. A receipt is the broker's id and a secret. It is forgotten when
+ * its lock ends, so the limits of the share partitions also limit this map.
+ */
+export class Receipts {
+  readonly #nodeId: number;
+  readonly #locks = new Map<string, { readonly owner: string; readonly lock: Lock }>();
+
+  constructor(nodeId: number) {
+    this.#nodeId = nodeId;
+  }
+
+  /**
+   * A new receipt, and what else a worker must know beside the message.
+   * @param owner must be the same in `find`
+   */
+  issue({ deliveryCount, lock }: Delivery, owner: string, random: Random) {
+    const receipt = `${this.#nodeId}.${random.bytes(16).toString('base64url')}`;
+    this.#locks.set(receipt, { owner, lock });
+    lock.onEnd(() => void this.#locks.delete(receipt));
+    return { receipt, deliveryCount, lockMs: lock.leftMs };
+  }
+
+  /** Throws INVALID_RECORD_STATE, and INVALID_REQUEST for what is no receipt of this broker. */
+  find(receipt: string, owner: string): Lock {
+    const found = this.#locks.get(receipt);
+    if (found?.owner === owner) return found.lock;
+    const issuer = /^(\d+)\.[\w-]{22}$/.exec(receipt)?.[1];
+    if (issuer === undefined) {
+      throw new KafkaError('INVALID_REQUEST', `${JSON.stringify(receipt)} is not the receipt of a received message`);
+    }
+    if (Number(issuer) !== this.#nodeId) {
+      const sentence = `the receipt is from broker ${issuer}, and this is broker ${this.#nodeId}: send it to where the message was received`;
+      throw new KafkaError('INVALID_REQUEST', sentence);
+    }
+    throw new KafkaError(
+      'INVALID_RECORD_STATE',
+      'the receipt is not valid: the message was acknowledged, its lock was lost, or it is of another queue or user',
+    );
+  }
+}

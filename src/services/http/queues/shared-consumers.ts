@@ -1,0 +1,130 @@
+import { KafkaError } from '../../../../protocol/errors.ts';
+import type { LocalClient } from '../../../client/local/local-client.ts';
+import type { Delivery } from '../../../client/share/lock.ts';
+import type { ReceiveOptions } from '../../../client/share/receivers.ts';
+import { ShareConsumer } from '../../../client/share/share-consumer.ts';
+import { textKey } from '../../../common/collections/safe-keys.ts';
+import type { Clock, Timer } from '../../../common/platform/clock.ts';
+import { messageBytes } from '../messages.ts';
+import type { Admitted } from '../server/admission.ts';
+
+/** A consumer without requests and locks leaves its group after this time. Until then, partitions are assigned to it. */
+const IDLE_MS = 10_000;
+/** The limit for all holders together. One holder can have at most as many consumers as are left free for others. */
+const MAX_CONSUMERS = 1000;
+/** JSON is about as large as the stored record with its property names; base64 adds a third. */
+const JSON_FACTOR = 2;
+
+export interface Subscription {
+  readonly groupId: string;
+  readonly topics: readonly string[];
+}
+
+/** Who asks. ACLs depend on both the user and the address. */
+export interface Caller {
+  readonly user: string;
+  readonly address: string;
+  /** Whose share of the limit the consumer counts towards. */
+  readonly holder: string;
+  /** The request's share of `http.max.in.flight.bytes`. */
+  readonly memory: Pick<Admitted, 'grow' | 'shrink'>;
+  newClient(): LocalClient;
+}
+
+interface Kept {
+  readonly consumer: ShareConsumer;
+  readonly client: LocalClient;
+  readonly holder: string;
+  /** Requests and locks. */
+  uses: number;
+  idle: Timer | undefined;
+  /** The size of the last answer, if there was no memory for it. */
+  lackedBytes: number;
+}
+
+/** The share consumers behind `receive`. Requests of one user from one address share one, so they need no session. */
+export class SharedConsumers {
+  readonly #clock: Clock;
+  readonly #kept = new Map<string, Kept>();
+  readonly #closing = new Set<Promise<void>>();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /**
+   * As `ShareConsumer.receive`, and reserves memory for the answer. Also rejects with BROKER_NOT_AVAILABLE if there is none, or
+   * if there are too many consumers.
+   */
+  async receive(caller: Caller, subscription: Subscription, options: ReceiveOptions): Promise<readonly Delivery[]> {
+    const key = textKey(JSON.stringify([caller.user, caller.address, subscription.groupId, subscription.topics]));
+    const kept = this.#kept.get(key) ?? this.#open(key, caller, subscription);
+    const unuse = (): void => {
+      if (--kept.uses > 0 || this.#kept.get(key) !== kept) return;
+      kept.idle = this.#clock.after(IDLE_MS, () => this.#close(key, kept));
+    };
+    kept.idle?.cancel();
+    kept.uses++;
+    try {
+      // Each release costs an attempt. So nothing is locked again before there is room for it.
+      if (!caller.memory.grow(kept.lackedBytes)) throw noMemory();
+      caller.memory.shrink(kept.lackedBytes);
+      kept.lackedBytes = 0;
+      const deliveries = await kept.consumer.receive(options);
+      kept.uses += deliveries.length;
+      for (const { lock } of deliveries) lock.onEnd(unuse);
+      const bytes = JSON_FACTOR * deliveries.reduce((sum, { message }) => sum + messageBytes(message), 0);
+      if (deliveries.length === 0 || caller.memory.grow(bytes)) return deliveries;
+      kept.lackedBytes = bytes;
+      await Promise.allSettled(deliveries.map(({ lock }) => lock.settle('release')));
+      throw noMemory();
+    } finally {
+      // The next request tries again: permissions may have changed.
+      if (kept.consumer.hasEnded) this.#close(key, kept);
+      unuse();
+    }
+  }
+
+  /** Releases all locks, and leaves the groups unless `isAbrupt`. */
+  async closeAll(isAbrupt = false): Promise<void> {
+    for (const [key, kept] of this.#kept) {
+      if (isAbrupt) kept.consumer.abandon();
+      this.#close(key, kept);
+    }
+    await Promise.all(this.#closing);
+  }
+
+  #open(key: string, { holder, newClient }: Caller, subscription: Subscription): Kept {
+    const held = [...this.#kept.values()].filter((kept) => kept.holder === holder).length;
+    if (held >= MAX_CONSUMERS - this.#kept.size) {
+      const sentence = `${held} different queues are received from by ${holder}, and there is no room for more`;
+      throw new KafkaError('BROKER_NOT_AVAILABLE', sentence);
+    }
+    const client = newClient();
+    const kept = {
+      consumer: new ShareConsumer(client.cluster, subscription),
+      client,
+      holder,
+      uses: 0,
+      idle: undefined,
+      lackedBytes: 0,
+    };
+    this.#kept.set(key, kept);
+    return kept;
+  }
+
+  #close(key: string, kept: Kept): void {
+    if (this.#kept.get(key) !== kept) return;
+    this.#kept.delete(key);
+    kept.idle?.cancel();
+    const closing: Promise<void> = kept.consumer
+      .close()
+      .then(() => kept.client.close())
+      .then(() => void this.#closing.delete(closing));
+    this.#closing.add(closing);
+  }
+}
+
+function noMemory(): KafkaError {
+  return new KafkaError('BROKER_NOT_AVAILABLE', 'http.max.in.flight.bytes is reached');
+}

@@ -1,0 +1,141 @@
+/** A worker over a WebSocket. It is a member of its own, so its locks end with its connection. */
+import type { WebSocket } from 'ws';
+import { KafkaError } from '../../../../protocol/errors.ts';
+import type { LocalClient } from '../../../client/local/local-client.ts';
+import type { Delivery, Outcome } from '../../../client/share/lock.ts';
+import { ShareConsumer } from '../../../client/share/share-consumer.ts';
+import type { HttpContext } from '../context.ts';
+import type { ValueFormat } from '../json-values.ts';
+import { converted, messageText } from '../message-texts.ts';
+import { outcome, receipt } from '../open-api/queues.ts';
+import { problemOf } from '../problem.ts';
+import { mapInSlices } from '../sliced-json.ts';
+import { frameReader, jsonWire } from '../websocket/json.ts';
+import { endWith, MAX_PERMITS, send } from '../websocket/wire.ts';
+import { Receipts } from './receipts.ts';
+import type { Subscription } from './shared-consumers.ts';
+
+/** The limit for one fetch, however many permits there are. */
+const MAX_MESSAGES_A_FETCH = 500;
+/** No frames are read while so many wait for their answers. */
+const MAX_UNANSWERED = 1000;
+
+type WorkerFrame =
+  | { readonly type: 'permit'; readonly count: number }
+  | { readonly type: 'acknowledge'; readonly receipt: string; readonly outcome?: Outcome }
+  | { readonly type: 'extend'; readonly receipt: string };
+
+const form = (type: string, properties: object, required: string) => ({
+  properties: { type: { const: type }, ...properties },
+  required: ['type', required],
+  additionalProperties: false,
+});
+
+const readFrame = frameReader<WorkerFrame>({
+  type: 'object',
+  properties: { type: { enum: ['permit', 'acknowledge', 'extend'] } },
+  required: ['type'],
+  discriminator: { propertyName: 'type' },
+  oneOf: [
+    form('permit', { count: { type: 'integer', minimum: 1, maximum: MAX_PERMITS } }, 'count'),
+    form('acknowledge', { receipt, outcome }, 'receipt'),
+    form('extend', { receipt }, 'receipt'),
+  ],
+});
+
+export interface WebSocketWorkerOptions extends Pick<HttpContext, 'executor' | 'scheduler'> {
+  /** Paused. */
+  readonly socket: WebSocket;
+  readonly client: LocalClient;
+  readonly subscription: Subscription;
+  readonly format: ValueFormat;
+  readonly nodeId: number;
+  /** Aborted when the client disconnects or the server stops. */
+  readonly signal: AbortSignal;
+}
+
+export class WebSocketWorker {
+  readonly #options: WebSocketWorkerOptions;
+  readonly #receipts: Receipts;
+  #permits = 0;
+  #unanswered = 0;
+  #wake: () => void = () => {};
+
+  constructor(options: WebSocketWorkerOptions) {
+    this.#options = options;
+    this.#receipts = new Receipts(options.nodeId);
+  }
+
+  /** Resolves when the socket has closed and the worker has left its group. Rejects if the group refuses it. */
+  async serve(): Promise<void> {
+    const { socket, client, subscription, format, signal, executor, scheduler } = this.#options;
+    if (socket.protocol.includes('binary')) throw new KafkaError('INVALID_REQUEST', 'queues have only the JSON format');
+    const consumer = new ShareConsumer(client.cluster, subscription);
+    const { random } = client.cluster.ports;
+    const ended = new Promise<void>((resolve) => signal.addEventListener('abort', () => resolve(), { once: true }));
+    void ended.then(() => this.#wake());
+    socket.on('message', (data: Buffer, isBinary) => this.#read(data, isBinary));
+    socket.resume();
+    try {
+      if (signal.aborted) return;
+      await Promise.race([consumer.started(), ended]);
+      await this.#send({ type: 'ready' });
+      while (!signal.aborted && socket.readyState === socket.OPEN) {
+        if (this.#permits === 0) {
+          await new Promise<void>((resolve) => {
+            this.#wake = resolve;
+          });
+          continue;
+        }
+        const deliveries = await consumer.receive({ max: Math.min(this.#permits, MAX_MESSAGES_A_FETCH), signal });
+        this.#permits -= deliveries.length;
+        let sent = Promise.resolve();
+        const deliver = async (each: Delivery): Promise<void> => {
+          const before = { type: 'message', ...this.#receipts.issue(each, '', random) };
+          sent = send(socket, await converted(messageText, { before, message: each.message, format }, executor));
+        };
+        await mapInSlices(deliveries, deliver, scheduler);
+        // The last frame is sent after all others. So nothing more is fetched for a client that does not read.
+        await sent;
+      }
+    } finally {
+      await consumer.close();
+    }
+  }
+
+  #read(data: Buffer, isBinary: boolean): void {
+    const { socket } = this.#options;
+    if (socket.readyState !== socket.OPEN) return;
+    try {
+      const frame = readFrame(data, isBinary);
+      if (frame.type !== 'permit') {
+        void this.#answer(frame);
+        return;
+      }
+      this.#permits = Math.min(MAX_PERMITS, this.#permits + frame.count);
+      this.#wake();
+    } catch (failure) {
+      endWith(socket, jsonWire(), failure);
+    }
+  }
+
+  /** A lost lock is no reason to close the socket. */
+  async #answer(frame: Exclude<WorkerFrame, { type: 'permit' }>): Promise<void> {
+    const { socket } = this.#options;
+    if (++this.#unanswered === MAX_UNANSWERED) socket.pause();
+    let answer: object;
+    try {
+      const lock = this.#receipts.find(frame.receipt, '');
+      await (frame.type === 'extend' ? lock.renew() : lock.settle(frame.outcome ?? 'accept'));
+      answer = frame.type === 'extend' ? { type: 'extended', lockMs: lock.leftMs } : { type: 'acknowledged' };
+    } catch (failure) {
+      answer = { type: 'refused', problem: problemOf(failure) };
+    }
+    await this.#send({ ...answer, receipt: frame.receipt });
+    if (this.#unanswered-- === MAX_UNANSWERED) socket.resume();
+  }
+
+  #send(frame: object): Promise<void> {
+    return send(this.#options.socket, JSON.stringify(frame));
+  }
+}

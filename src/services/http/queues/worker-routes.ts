@@ -1,0 +1,176 @@
+/** What a worker does with a queue: receive, acknowledge, extend. */
+import type { FastifyInstance, FastifyRequest } from 'fastify';
+import type { KafkaError } from '../../../../protocol/errors.ts';
+import { principalName } from '../../../broker/security/principal.ts';
+import { requestError } from '../../../client/errors.ts';
+import type { Lock } from '../../../client/share/lock.ts';
+import { javaAddress } from '../../../common/platform/network/ip-address.ts';
+import type { HttpContext } from '../context.ts';
+import { converted, messageText } from '../message-texts.ts';
+import type { FromSchema } from '../open-api/from-schema.ts';
+import {
+  acknowledgement,
+  extension,
+  queueParams,
+  receiptResults,
+  received,
+  receiveQuery,
+  workerQuery,
+} from '../open-api/queues.ts';
+import { failures } from '../open-api/schemas.ts';
+import { lifeOf } from '../server/lifecycle.ts';
+import { listAsJson } from '../sliced-json.ts';
+import { jsonWire } from '../websocket/json.ts';
+import { watch } from '../websocket/watch.ts';
+import { endWith } from '../websocket/wire.ts';
+import { Receipts } from './receipts.ts';
+import { type Caller, SharedConsumers } from './shared-consumers.ts';
+import { subscriptionOf } from './subscription.ts';
+import { WebSocketWorker } from './websocket-worker.ts';
+
+interface QueueRoute {
+  Params: FromSchema<typeof queueParams>;
+}
+type Results = FromSchema<typeof receiptResults>;
+
+export function workerRoutes(app: FastifyInstance, context: HttpContext): void {
+  const { clock, config, executor, origins, scheduler, stopping } = context;
+  const consumers = new SharedConsumers(clock);
+  const receipts = new Receipts(config.nodeId);
+  context.onReset(() => consumers.closeAll(true));
+  context.onStop(() => consumers.closeAll());
+
+  const ownerOf = (request: FastifyRequest<QueueRoute>): string =>
+    JSON.stringify([principalName(context.loginOf(request).principal), request.params.queue]);
+
+  /** Rejects if it failed for all receipts. */
+  async function forEach(
+    request: FastifyRequest<QueueRoute & { Body: FromSchema<typeof extension> }>,
+    act: (lock: Lock) => Promise<{ readonly lockMs?: number }>,
+  ): Promise<Results> {
+    const owner = ownerOf(request);
+    const errors: KafkaError[] = [];
+    const attempts = request.body.receipts.map(async (receipt) => {
+      try {
+        return { receipt, ...(await act(receipts.find(receipt, owner))) };
+      } catch (failure) {
+        const error = requestError(failure);
+        errors.push(error);
+        return { receipt, error: error.error, errorCode: error.errorCode, detail: error.message };
+      }
+    });
+    const results = await Promise.all(attempts);
+    if (errors.length === results.length) throw errors[0];
+    return { results };
+  }
+
+  app.post<QueueRoute & { Querystring: FromSchema<ReturnType<typeof receiveQuery>> }>(
+    '/queues/:queue/receive',
+    {
+      schema: {
+        operationId: 'receive',
+        summary: 'Take messages of a queue',
+        description:
+          'No other worker gets a message for `lockMs`. Acknowledge or extend it before, with its receipt, at the same address. ' +
+          'A queue that does not exist is created, and begins with the oldest message.',
+        params: queueParams,
+        querystring: receiveQuery(config.httpConsumeMaxRecords, config.httpConsumeMaxWaitMs),
+        response: { 200: { description: 'The messages; none if the wait is over', ...received }, ...failures },
+      },
+    },
+    async (request, reply) => {
+      const { topic, max, wait: waitMs, format } = request.query;
+      const client = context.clientOf(request);
+      const signal = lifeOf(reply.raw, stopping);
+      const subscription = await subscriptionOf(client, request.params.queue, topic);
+      stopping.throwIfAborted();
+      // Idle workers must not take the places of acknowledgements. As for streams, `http.max.connections` limits them. A
+      // request behind another one on its connection has no socket yet.
+      if (waitMs > 0 && reply.raw.socket !== null) context.admitted(request).last();
+      const deliveries = await consumers.receive(callerOf(request, context), subscription, { max, waitMs, signal });
+      const [owner, { random }] = [ownerOf(request), client.cluster.ports];
+      const body = await listAsJson(
+        deliveries,
+        (each) =>
+          converted(
+            messageText,
+            { before: receipts.issue(each, owner, random), message: each.message, format },
+            executor,
+          ),
+        scheduler,
+        { before: '{"messages":', after: '}' },
+      );
+      return reply.type('application/json; charset=utf-8').send(body);
+    },
+  );
+
+  const results = {
+    200: { description: 'A result for each receipt, unless all failed', ...receiptResults },
+    ...failures,
+  };
+
+  app.post<QueueRoute & { Body: FromSchema<typeof acknowledgement> }>(
+    '/queues/:queue/acknowledge',
+    {
+      schema: {
+        operationId: 'acknowledge',
+        summary: 'Accept, release or reject received messages',
+        description:
+          'The answer comes when the outcome is stored. After 409, the lock was lost or the receipt was used before.',
+        params: queueParams,
+        body: acknowledgement,
+        response: results,
+      },
+    },
+    (request) => forEach(request, (lock) => lock.settle(request.body.outcome ?? 'accept').then(() => ({}))),
+  );
+
+  app.post<QueueRoute & { Body: FromSchema<typeof extension> }>(
+    '/queues/:queue/extend',
+    {
+      schema: {
+        operationId: 'extend',
+        summary: 'Keep received messages for longer',
+        description: "Each lock lasts for the queue's `lockMs` again, from now on.",
+        params: queueParams,
+        body: extension,
+        response: results,
+      },
+    },
+    (request) => forEach(request, (lock) => lock.renew().then(() => ({ lockMs: lock.leftMs }))),
+  );
+
+  app.get<QueueRoute & { Querystring: FromSchema<typeof workerQuery> }>(
+    '/queues/:queue/ws',
+    {
+      websocket: true,
+      preValidation: origins.refuseWebSockets,
+      schema: { params: queueParams, querystring: workerQuery },
+    },
+    async (socket, request) => {
+      const share = context.admitted(request);
+      watch({ socket, connection: request.socket, login: context.loginOf(request), share, context });
+      const { topic, format } = request.query;
+      const options = { socket, format, executor, scheduler, nodeId: config.nodeId, signal: lifeOf(socket, stopping) };
+      // Do not read frames before the topics were looked up.
+      socket.pause();
+      try {
+        await context.outliving(request, async (client) => {
+          const subscription = await subscriptionOf(client, request.params.queue, topic);
+          await new WebSocketWorker({ ...options, client, subscription }).serve();
+        });
+      } catch (failure) {
+        socket.resume();
+        endWith(socket, jsonWire(), failure);
+      }
+    },
+  );
+}
+
+function callerOf(request: FastifyRequest, context: HttpContext): Caller {
+  const { principal } = context.loginOf(request);
+  const address = javaAddress(request.socket.remoteAddress ?? '');
+  const user = principalName(principal);
+  const holder = context.poolClientOf(request);
+  return { user, address, holder, memory: context.admitted(request), newClient: () => context.newClientOf(request) };
+}

@@ -1,0 +1,84 @@
+/** Parses the JSON of request bodies and WebSocket messages, and refuses names that could collide in a map (ADR 0075). */
+import { KafkaError } from '../../../protocol/errors.ts';
+import type { Slices } from '../../common/async/scheduler.ts';
+import { MAX_KEY_LENGTH } from '../../common/collections/safe-keys.ts';
+import { checkPropertyNames, PropertyNameTooLong } from '../../common/collections/untrusted-json.ts';
+import { skeletonOf } from './json-skeleton.ts';
+import { type IsKept, JsonText, keepTextSteps, runSteps, type Steps } from './json-text.ts';
+
+/** Shorter texts are parsed quickly, whatever they contain. */
+const MIN_SCANNED_LENGTH = 128 * 1024;
+/** Limits outside of record data: 20 values and two names of its own for each of 10,000 records. */
+const MAX_VALUES = 200_000;
+const MAX_NAMES = 20_000;
+/** Above the default of `http.request.max.bytes`, the limits grow with the text. */
+const LENGTH_OF_LIMITS = 4 * 1024 * 1024;
+
+/** Properties whose strings are data, not names. */
+const DATA = new Set(['key', 'value', 'base64', 'json', 'data', 'schema', 'metadata', 'doc', 'expr']);
+/** Objects in which clients choose the property names, and all values are data. */
+const DATA_BY_NAME = new Set(['headers', 'configs', 'properties', 'params']);
+
+export class InvalidJsonRequest extends KafkaError {
+  readonly statusCode = 400;
+
+  constructor(message: string, options?: ErrorOptions) {
+    super('INVALID_REQUEST', message, options);
+  }
+}
+
+/** Throws `SyntaxError` if the text is not JSON, and `InvalidJsonRequest` if it exceeds a limit. */
+export function parseRequestJson(text: string, isKept?: IsKept): unknown {
+  return runSteps(parseSteps(text, isKept));
+}
+
+/** Like `parseRequestJson`, but a long text is parsed in slices. The caller continues in a slice of its own. */
+export async function parseInSlices(text: string, isKept: IsKept | undefined, slices: Slices): Promise<unknown> {
+  if (text.length < MIN_SCANNED_LENGTH) return parseRequestJson(text, isKept);
+  const parsed = await slices.run(parseSteps(text, isKept));
+  await slices.pause();
+  return parsed;
+}
+
+function* parseSteps(text: string, isKept: IsKept | undefined): Steps<unknown> {
+  let hasLongValue: boolean;
+  try {
+    hasLongValue = checkPropertyNames(text);
+  } catch (cause) {
+    throw cause instanceof PropertyNameTooLong ? new InvalidJsonRequest(cause.message, { cause }) : cause;
+  }
+  const parsed: unknown = JSON.parse(text.length < MIN_SCANNED_LENGTH ? text : yield* checkedSkeleton(text, isKept));
+  if (isKept !== undefined) yield* keepTextSteps(parsed, text, isKept);
+  if (hasLongValue) checkNames(parsed);
+  return parsed;
+}
+
+/** The text without its record data, if the rest is cheap to parse. */
+function* checkedSkeleton(json: string, isKept: IsKept = () => false): Steps<string> {
+  const scale = Math.ceil(json.length / LENGTH_OF_LIMITS);
+  const limits = { values: scale * MAX_VALUES, names: scale * MAX_NAMES };
+  const skeleton = yield* skeletonOf(json, isKept, limits);
+  if (skeleton !== undefined) return skeleton;
+  const excess = `${limits.values} values or ${limits.names} different property names`;
+  throw new InvalidJsonRequest(`the JSON has more than ${excess} outside of record data; send smaller requests`);
+}
+
+/** No recursion, because JSON can be nested deeper than the stack. */
+function checkNames(root: unknown): void {
+  const open = [{ node: root, property: '', parent: '' }];
+  const visit = (node: unknown, property: string, parent: string): void => {
+    if (typeof node === 'object') open.push({ node, property, parent });
+    if (typeof node !== 'string' || node.length <= MAX_KEY_LENGTH) return;
+    if (DATA.has(property) || DATA_BY_NAME.has(parent)) return;
+    throw new InvalidJsonRequest(`"${property}" has ${node.length} characters; the limit is ${MAX_KEY_LENGTH}`);
+  };
+  for (let next = open.pop(); next !== undefined; next = open.pop()) {
+    const { node, property, parent } = next;
+    if (Array.isArray(node)) {
+      // The objects in a list of configs or headers have fixed properties, such as `name`.
+      for (const each of node) visit(each, typeof each === 'string' ? property : '', parent);
+    } else if (typeof node === 'object' && node !== null && !(node instanceof JsonText)) {
+      for (const name of Object.keys(node)) visit(Reflect.get(node, name), name, property);
+    }
+  }
+}

@@ -1,0 +1,69 @@
+/** Converts failures to the errors of Confluent's REST Proxy, for v2 and v3. */
+import type { FastifyInstance } from 'fastify';
+import { type ErrorName, isRetriable, toKafkaError } from '../../../../protocol/errors.ts';
+import { EncodeError } from '../../../../protocol/wire/decode-error.ts';
+import type { Logger } from '../../../common/platform/logging/logger.ts';
+import { RETRY_AFTER_S } from '../problem.ts';
+
+/** `errorCode` is an HTTP status, optionally followed by two more digits. */
+export class RestError extends Error {
+  override readonly name = 'RestError';
+  readonly errorCode: number;
+
+  constructor(errorCode: number, message: string, options?: ErrorOptions) {
+    super(message, options);
+    this.errorCode = errorCode;
+  }
+
+  get status(): number {
+    return this.errorCode > 999 ? Math.floor(this.errorCode / 100) : this.errorCode;
+  }
+}
+
+/** What a version answers differently. */
+export interface RestCodes {
+  /** The code for numbers that the protocol cannot represent. */
+  readonly impossibleNumber: number;
+  readonly errors: Readonly<Partial<Record<ErrorName, number>>>;
+}
+
+/** The codes that both versions have. Others are 50003 if a retry may help, and 50002 otherwise. */
+const COMMON: RestCodes['errors'] = {
+  SASL_AUTHENTICATION_FAILED: 40_101,
+  TOPIC_AUTHORIZATION_FAILED: 40_301,
+  GROUP_AUTHORIZATION_FAILED: 40_301,
+  CLUSTER_AUTHORIZATION_FAILED: 40_301,
+  // A limit is reached, or the broker is stopping.
+  BROKER_NOT_AVAILABLE: 503,
+};
+
+/** Converts any failure to an error of the REST Proxy. */
+export function toRestError(failure: unknown, { impossibleNumber, errors }: RestCodes): RestError {
+  if (failure instanceof RestError) return failure;
+  if (failure instanceof EncodeError) return new RestError(impossibleNumber, failure.message, { cause: failure });
+  if (failure instanceof Error && 'statusCode' in failure && typeof failure.statusCode === 'number') {
+    return new RestError(failure.statusCode, failure.message, { cause: failure });
+  }
+  const error = toKafkaError(failure);
+  const code = errors[error.error] ?? COMMON[error.error] ?? (isRetriable(error.error) ? 50_003 : 50_002);
+  return new RestError(code, error.message, { cause: error });
+}
+
+/** Answers failures of the routes with `toError`, as JSON with the given content type. */
+export function answerFailures(
+  routes: FastifyInstance,
+  logger: Logger,
+  toError: (failure: unknown) => RestError,
+  type: string,
+): void {
+  routes.setErrorHandler((failure, request, reply) => {
+    const error = toError(failure);
+    const isBusy = error.status === 503 || error.status === 429;
+    if (isBusy) reply.header('retry-after', RETRY_AFTER_S);
+    // Do not log refusals under load and clients that disconnected.
+    else if (error.status >= 500 && !request.socket.destroyed) {
+      logger.warn({ err: error.cause ?? error, requestId: request.id, url: request.url }, 'a REST request failed');
+    }
+    return reply.status(error.status).type(type).send({ error_code: error.errorCode, message: error.message });
+  });
+}

@@ -1,0 +1,241 @@
+import { KafkaError } from '../../../../../protocol/errors.ts';
+import type { Cluster } from '../../../../client/cluster.ts';
+import { commitOffsets, committedOffsets } from '../../../../client/groups/committed-offsets.ts';
+import { GroupConsumer } from '../../../../client/groups/group-consumer.ts';
+import type { WantedTopics } from '../../../../client/groups/subscription.ts';
+import type { ConsumedMessage } from '../../../../client/messages.ts';
+import {
+  EARLIEST,
+  existing,
+  LATEST,
+  listOffsets,
+  partitionName,
+  type TopicPartition,
+} from '../../../../client/offsets.ts';
+import { PartitionReader, type ReadBatch } from '../../../../client/partition-reader.ts';
+import { RestError } from '../rest-error.ts';
+import type { Format } from './formats.ts';
+import { RestCode } from './rest-error.ts';
+
+/** The size of a read, and so the data that an instance may hold until the next request. */
+const READ_BYTES = 256 * 1024;
+
+export interface InstanceSettings {
+  readonly groupId: string;
+  readonly instanceId: string;
+  readonly format: Format;
+  readonly offsetReset: 'earliest' | 'latest';
+  readonly autoCommit: boolean;
+  /** `consumer.request.timeout.ms`: how long a request waits for records. */
+  readonly requestTimeoutMs: number;
+}
+
+export interface TopicPartitionOffset extends TopicPartition {
+  readonly offset: number;
+  readonly metadata?: string;
+}
+
+/**
+ * A consumer that lives in the broker and is controlled by requests. It is a group member after `subscribe`, or reads
+ * assigned partitions. Operations run one at a time.
+ */
+export class ConsumerInstance {
+  readonly settings: InstanceSettings;
+  readonly #cluster: Cluster;
+  #member: GroupConsumer | undefined;
+  #reader: PartitionReader | undefined;
+  /** Messages that were read but not returned, because the answer was full. */
+  #left: ConsumedMessage[] = [];
+  #queue: Promise<unknown> = Promise.resolve();
+
+  constructor(cluster: Cluster, settings: InstanceSettings) {
+    this.#cluster = cluster;
+    this.settings = settings;
+  }
+
+  async subscription(): Promise<readonly string[]> {
+    return (await this.#member?.subscription()) ?? [];
+  }
+
+  /** Joins the group for these topics at the next read. An empty list leaves the group. */
+  subscribe(topics: WantedTopics): Promise<void> {
+    return this.#inTurn(async () => {
+      if (this.#reader !== undefined) throw illegal('Subscription to topics and manual assignment exclude each other');
+      this.#seekBack();
+      await this.#member?.close();
+      const { groupId, offsetReset, autoCommit } = this.settings;
+      const options = {
+        groupId,
+        topics,
+        offsetReset,
+        autoCommit,
+        maxBytes: READ_BYTES,
+        isolation: 'read_committed',
+      } as const;
+      const isNone = Array.isArray(topics) && topics.length === 0;
+      this.#member = isNone ? undefined : new GroupConsumer(this.#cluster, options);
+    });
+  }
+
+  assign(partitions: readonly TopicPartition[]): Promise<void> {
+    return this.#inTurn(async () => {
+      if (this.#member !== undefined) throw illegal('Subscription to topics and manual assignment exclude each other');
+      const { groupId, offsetReset } = this.settings;
+      // Partitions that are already being read continue at their position.
+      const known = this.#handedOut().filter(({ offset }) => offset >= 0);
+      const readOn = new Map(known.map((each) => [partitionName(each), each.offset]));
+      const committed = await committedOffsets(this.#cluster, groupId, partitions);
+      const there = new Set((await existing(this.#cluster, partitions)).map(partitionName));
+      const reader = new PartitionReader(this.#cluster, {
+        isolation: 'read_committed',
+        offsetReset,
+        maxBytes: READ_BYTES,
+      });
+      reader.assign(
+        partitions.map((each) => {
+          const name = partitionName(each);
+          // A partition that does not exist yet begins at 0.
+          const start = there.has(name) ? -1 : 0;
+          return { ...each, offset: readOn.get(name) ?? committed.get(name)?.offset ?? start };
+        }),
+      );
+      await reader.locate();
+      this.#left = [];
+      this.#reader = reader;
+    });
+  }
+
+  /** The current partitions and their next offsets. */
+  assignment(): readonly TopicPartitionOffset[] {
+    return this.#member?.assignment() ?? this.#reader?.positions() ?? [];
+  }
+
+  /**
+   * Returns messages when they arrive, at least one unless `timeoutMs` passes, and about `maxBytes` in all. `shown`
+   * formats each. If it throws for a message, the answer ends before it, and the next read fails until a seek skips it.
+   * If the signal is aborted, no message is lost: the next read returns them.
+   */
+  read<T>(
+    { timeoutMs, maxBytes, signal }: { timeoutMs: number; maxBytes: number; signal: AbortSignal },
+    shown: (message: ConsumedMessage) => T | Promise<T>,
+  ): Promise<T[]> {
+    return this.#inTurn(async () => {
+      const { clock } = this.#cluster.ports;
+      const endMs = clock.monotonic() + timeoutMs;
+      while (this.#left.length === 0 && !signal.aborted) {
+        this.#left = (await this.#poll()).flatMap(({ messages }) => messages);
+        if (clock.monotonic() >= endMs) break;
+      }
+      const taken = signal.aborted ? [] : await this.#first(maxBytes, shown);
+      if (signal.aborted) return [];
+      this.#left.splice(0, taken.length);
+      return taken;
+    });
+  }
+
+  async #first<T>(maxBytes: number, shown: (message: ConsumedMessage) => T | Promise<T>): Promise<T[]> {
+    const taken: T[] = [];
+    let bytes = 0;
+    for (const message of this.#left) {
+      bytes += (message.key?.length ?? 0) + (message.value?.length ?? 0);
+      if (taken.length > 0 && bytes > maxBytes) break;
+      try {
+        taken.push(await shown(message));
+      } catch (failure) {
+        if (taken.length === 0) throw failure;
+        break;
+      }
+    }
+    return taken;
+  }
+
+  seek(offsets: readonly TopicPartitionOffset[]): Promise<void> {
+    return this.#inTurn(async () => this.#seek(offsets));
+  }
+
+  seekTo(place: 'beginning' | 'end', partitions: readonly TopicPartition[]): Promise<void> {
+    return this.#inTurn(async () => {
+      const timestamp = place === 'beginning' ? EARLIEST : LATEST;
+      const there = await existing(this.#cluster, partitions);
+      const offsets = await listOffsets(this.#cluster, there, timestamp, 'read_committed');
+      this.#seek(partitions.map((each) => ({ ...each, offset: offsets.get(partitionName(each)) ?? 0 })));
+    });
+  }
+
+  /** Commits the given offsets, or those of all returned messages. */
+  commit(offsets: readonly TopicPartitionOffset[] | null): Promise<void> {
+    return this.#inTurn(async () => {
+      const wanted = offsets ?? this.#handedOut();
+      // The client would wait a minute for a missing partition, and the instance's other requests with it.
+      const there = new Set(await existing(this.#cluster, offsets ?? []));
+      const missing = offsets?.find((each) => !there.has(each));
+      if (missing)
+        throw new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `there is no partition ${partitionName(missing)}`);
+      const options = { passesGone: offsets === null };
+      if (this.#member === undefined) await commitOffsets(this.#cluster, this.settings.groupId, wanted, options);
+      else await this.#member.commit(wanted, options);
+    });
+  }
+
+  async committed(partitions: readonly TopicPartition[]): Promise<TopicPartitionOffset[]> {
+    return [...(await committedOffsets(this.#cluster, this.settings.groupId, partitions)).values()];
+  }
+
+  close(): Promise<void> {
+    return this.#inTurn(async () => {
+      this.#seekBack();
+      const { autoCommit, groupId } = this.settings;
+      try {
+        if (autoCommit && this.#reader !== undefined) {
+          await commitOffsets(this.#cluster, groupId, this.assignment(), { passesGone: true });
+        }
+        await this.#member?.close();
+      } finally {
+        this.#cluster.close();
+      }
+    });
+  }
+
+  /** Fails all pending operations, including `close`. The group notices when the member's session expires. */
+  abandon(): void {
+    this.#cluster.close();
+  }
+
+  #poll(): Promise<ReadBatch[]> {
+    if (this.#member !== undefined) return this.#member.poll();
+    if (this.#reader !== undefined) return this.#reader.poll();
+    throw illegal('Consumer is not subscribed to any topics or assigned any partitions');
+  }
+
+  #seek(offsets: readonly TopicPartitionOffset[]): void {
+    const mine = new Set(this.assignment().map(partitionName));
+    const foreign = offsets.find((each) => !mine.has(partitionName(each)));
+    if (foreign !== undefined) throw illegal(`No current assignment for partition ${partitionName(foreign)}`);
+    for (const each of offsets) {
+      this.#member?.seek(each, each.offset);
+      this.#reader?.seek(each, each.offset);
+      this.#left = this.#left.filter((message) => partitionName(message) !== partitionName(each));
+    }
+  }
+
+  /** The positions before messages that were read but not returned. */
+  #handedOut(): TopicPartitionOffset[] {
+    const firstLeft = new Map(this.#left.toReversed().map((message) => [partitionName(message), message.offset]));
+    return this.assignment().map((each) => ({ ...each, offset: firstLeft.get(partitionName(each)) ?? each.offset }));
+  }
+
+  #seekBack(): void {
+    this.#seek(this.#handedOut());
+    this.#left = [];
+  }
+
+  #inTurn<T>(work: () => Promise<T>): Promise<T> {
+    const done = this.#queue.then(work);
+    this.#queue = done.catch(() => {});
+    return done;
+  }
+}
+
+function illegal(sentence: string): RestError {
+  return new RestError(RestCode.ILLEGAL_STATE, sentence);
+}

@@ -1,0 +1,140 @@
+import { principalName } from '../../../../broker/security/principal.ts';
+import type { Login } from '../../../../broker/security/sasl/mechanism.ts';
+import type { LocalClient } from '../../../../client/local/local-client.ts';
+import { textKey } from '../../../../common/collections/safe-keys.ts';
+import type { Clock, Timer } from '../../../../common/platform/clock.ts';
+import type { Random } from '../../../../common/platform/random.ts';
+import { RestError } from '../rest-error.ts';
+import { ConsumerInstance, type InstanceSettings } from './consumer-instance.ts';
+import { RestCode } from './rest-error.ts';
+
+/** `consumer.instance.timeout.ms` of the REST Proxy: an instance is closed after this time without a request. */
+const IDLE_MS = 300_000;
+/** The limit for all owners together. One owner can have at most as many instances as are left free for others. */
+const MAX_INSTANCES = 1000;
+/** How long a stop waits for instances to commit and leave. They may be waiting for a group or a topic. */
+const STOP_GRACE_MS = 2000;
+
+interface Kept {
+  readonly instance: ConsumerInstance;
+  readonly client: LocalClient;
+  readonly holder: string;
+  /** The login of the latest request. */
+  login: Login;
+  /** When the instance expires, in monotonic time. */
+  endsMs: number;
+  timer: Timer | undefined;
+}
+
+/** The user and the name of an instance. */
+export interface InstanceKey {
+  readonly login: Login;
+  readonly groupId: string;
+  readonly instanceId: string;
+}
+
+/**
+ * The consumer instances that requests created. Each user has a separate set of names and cannot see other users'
+ * instances.
+ */
+export class ConsumerInstances {
+  readonly #ports: { readonly clock: Clock; readonly random: Random };
+  readonly #lookMs: number;
+  readonly #kept = new Map<string, Kept>();
+
+  /** @param lookMs how often to check whether the latest login is still valid */
+  constructor(ports: { readonly clock: Clock; readonly random: Random }, lookMs: number) {
+    this.#ports = ports;
+    this.#lookMs = lookMs;
+  }
+
+  /**
+   * Creates an instance, with a generated name unless one is given. The instance closes `client`.
+   * @param holder whose share of the limit it counts towards
+   */
+  create(
+    client: LocalClient,
+    { login, holder }: { readonly login: Login; readonly holder: string },
+    settings: Omit<InstanceSettings, 'instanceId'> & { readonly name: string | undefined },
+  ) {
+    const { name, ...rest } = settings;
+    const instanceId = name ?? `rest-consumer-${this.#ports.random.bytes(16).toString('hex')}`;
+    const key = keyOf({ login, groupId: settings.groupId, instanceId });
+    if (this.#kept.has(key)) {
+      throw new RestError(
+        RestCode.CONSUMER_ALREADY_EXISTS,
+        'Consumer with specified consumer ID already exists in the group.',
+      );
+    }
+    const held = [...this.#kept.values()].filter((kept) => kept.holder === holder).length;
+    if (held >= MAX_INSTANCES - this.#kept.size) {
+      const sentence = `there are ${this.#kept.size} consumer instances, ${held} of them of ${holder}: delete some`;
+      throw new RestError(RestCode.TOO_MANY_INSTANCES, sentence);
+    }
+    const instance = new ConsumerInstance(client.cluster.apart(this.#ports), { ...rest, instanceId });
+    const kept: Kept = { instance, client, holder, login, endsMs: this.#idleEndMs(), timer: undefined };
+    this.#kept.set(key, kept);
+    this.#watch(key, kept);
+    return instance;
+  }
+
+  /** Throws 40403 if there is none. */
+  find(wanted: InstanceKey): ConsumerInstance {
+    const key = keyOf(wanted);
+    const kept = this.#kept.get(key);
+    if (kept === undefined) throw new RestError(RestCode.CONSUMER_INSTANCE_NOT_FOUND, 'Consumer instance not found.');
+    kept.login = wanted.login;
+    kept.endsMs = this.#idleEndMs();
+    return kept.instance;
+  }
+
+  async delete(wanted: InstanceKey): Promise<void> {
+    this.find(wanted);
+    await this.#close(keyOf(wanted));
+  }
+
+  async closeAll(): Promise<void> {
+    const instances = [...this.#kept.values()].map(({ instance }) => instance);
+    const late = this.#ports.clock.after(STOP_GRACE_MS, () => {
+      for (const instance of instances) instance.abandon();
+    });
+    await Promise.allSettled([...this.#kept.keys()].map((key) => this.#close(key)));
+    late.cancel();
+  }
+
+  /** Abandons all instances without a commit and without leaving groups. */
+  async abandonAll(): Promise<void> {
+    for (const { instance } of this.#kept.values()) instance.abandon();
+    await Promise.allSettled([...this.#kept.keys()].map((key) => this.#close(key)));
+  }
+
+  async #close(key: string): Promise<void> {
+    const kept = this.#kept.get(key);
+    if (kept === undefined) return;
+    this.#kept.delete(key);
+    kept.timer?.cancel();
+    try {
+      await kept.instance.close();
+    } finally {
+      await kept.client.close();
+    }
+  }
+
+  #idleEndMs(): number {
+    return this.#ports.clock.monotonic() + IDLE_MS;
+  }
+
+  /** Closes the instance if it is idle for too long or its login is no longer valid. */
+  #watch(key: string, kept: Kept): void {
+    const leftMs = kept.endsMs - this.#ports.clock.monotonic();
+    if (leftMs > 0 && kept.login.holds()) {
+      kept.timer = this.#ports.clock.after(Math.min(leftMs, this.#lookMs), () => this.#watch(key, kept));
+    }
+    // Nobody waits for the result. The group notices when the member's session expires.
+    else void this.#close(key).catch(() => {});
+  }
+}
+
+function keyOf({ login, groupId, instanceId }: InstanceKey): string {
+  return textKey(JSON.stringify([principalName(login.principal), groupId, instanceId]));
+}

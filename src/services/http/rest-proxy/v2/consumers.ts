@@ -1,0 +1,233 @@
+/** The consumer routes of the REST Proxy: create, subscribe, read, seek, commit and delete. */
+
+import type { FastifyInstance, FastifyRequest } from 'fastify';
+import { KafkaError } from '../../../../../protocol/errors.ts';
+import { PatternError, type PatternMatcher, patternMatcher } from '../../../../broker/config/pattern-matcher.ts';
+import type { WantedTopics } from '../../../../client/groups/subscription.ts';
+import type { HttpContext } from '../../context.ts';
+import { converted } from '../../message-texts.ts';
+import { objectOf, offset } from '../../open-api/schemas.ts';
+import { parseRequestJson } from '../../request-json.ts';
+import { Schemas } from '../../schemas.ts';
+import { lifeOf } from '../../server/lifecycle.ts';
+import { listAsJson } from '../../sliced-json.ts';
+import { RestError } from '../rest-error.ts';
+import type { TopicPartitionOffset } from './consumer-instance.ts';
+import type { ConsumerInstances, InstanceKey } from './consumer-instances.ts';
+import { contentTypeOf, recordText, toFormat } from './formats.ts';
+import { RestCode } from './rest-error.ts';
+
+const DEFAULT_REQUEST_TIMEOUT_MS = 1000;
+const MAX_REQUEST_TIMEOUT_MS = 30_000;
+const DEFAULT_MAX_BYTES = 1024 * 1024;
+const MAX_GET_BODY_BYTES = 1024 * 1024;
+
+interface InstanceParams {
+  readonly group: string;
+  readonly instance: string;
+}
+
+type Body = Readonly<Record<string, unknown>> | undefined;
+
+const place = objectOf({ topic: { type: 'string' }, partition: { type: 'integer' } });
+const position = {
+  type: 'object',
+  properties: { ...place.properties, offset, metadata: { type: ['string', 'null'] } },
+  required: ['topic', 'partition', 'offset'],
+} as const;
+const schemas = new Schemas();
+const partitionsIn = schemas.reader(objectOf({ partitions: { type: 'array', items: place } }), 'the body');
+const positionsIn = schemas.reader(objectOf({ offsets: { type: 'array', items: position } }), 'the body');
+
+const INSTANCE = '/consumers/:group/instances/:instance';
+
+export function consumerRoutes(app: FastifyInstance, context: HttpContext, instances: ConsumerInstances): void {
+  const keyOf = (request: FastifyRequest<{ Params: InstanceParams }>): InstanceKey => {
+    const { group, instance } = request.params;
+    return { login: context.loginOf(request), groupId: group, instanceId: instance };
+  };
+  const of = (request: FastifyRequest<{ Params: InstanceParams }>) => instances.find(keyOf(request));
+
+  app.post<{ Params: { group: string }; Body: Body }>('/consumers/:group', async (request) => {
+    const { group } = request.params;
+    const client = context.newClientOf(request);
+    try {
+      const login = context.loginOf(request);
+      const owner = { login, holder: context.poolClientOf(request) };
+      const { settings } = instances.create(client, owner, { groupId: group, ...settingsIn(request.body) });
+      const base = `${request.protocol}://${request.host}/consumers/${encodeURIComponent(group)}`;
+      const { instanceId } = settings;
+      return { instance_id: instanceId, base_uri: `${base}/instances/${encodeURIComponent(instanceId)}` };
+    } catch (failure) {
+      await client.close();
+      throw failure;
+    }
+  });
+  app.delete<{ Params: InstanceParams }>(INSTANCE, async (request, reply) => {
+    await instances.delete(keyOf(request));
+    reply.status(204);
+  });
+
+  app.post<{ Params: InstanceParams; Body: Body }>(`${INSTANCE}/subscription`, async (request, reply) => {
+    const match = patternMatcher(context.sandbox, context.poolClientOf(request), 'java');
+    // The instance must exist before its pattern is compiled, and may be deleted meanwhile.
+    of(request);
+    if (request.body?.topic_pattern !== undefined) context.checkMayRead(request, 'GROUP', request.params.group);
+    const topics = await topicsIn(request.body, match);
+    await of(request).subscribe(topics);
+    reply.status(204);
+  });
+  app.get<{ Params: InstanceParams }>(`${INSTANCE}/subscription`, async (request) => ({
+    topics: await of(request).subscription(),
+  }));
+  app.delete<{ Params: InstanceParams }>(`${INSTANCE}/subscription`, async (request, reply) => {
+    await of(request).subscribe([]);
+    reply.status(204);
+  });
+
+  app.post<{ Params: InstanceParams; Body: Body }>(`${INSTANCE}/assignments`, async (request, reply) => {
+    await of(request).assign(partitionsIn(request.body).partitions);
+    reply.status(204);
+  });
+  app.get<{ Params: InstanceParams }>(`${INSTANCE}/assignments`, async (request) => ({
+    partitions: of(request)
+      .assignment()
+      .map(({ topic, partition }) => ({ topic, partition })),
+  }));
+
+  app.post<{ Params: InstanceParams; Body: Body }>(`${INSTANCE}/positions`, async (request, reply) => {
+    await of(request).seek(offsetsIn(request.body));
+    reply.status(204);
+  });
+  for (const end of ['beginning', 'end'] as const) {
+    app.post<{ Params: InstanceParams; Body: Body }>(`${INSTANCE}/positions/${end}`, async (request, reply) => {
+      await of(request).seekTo(end, partitionsIn(request.body).partitions);
+      reply.status(204);
+    });
+  }
+
+  app.post<{ Params: InstanceParams; Body: Body }>(`${INSTANCE}/offsets`, async (request) => {
+    const hasOffsets = request.body?.offsets !== undefined;
+    // The request contains the offset of the last processed message (`KafkaConsumerState.commitOffsets`).
+    const given = hasOffsets ? offsetsIn(request.body).map((each) => ({ ...each, offset: each.offset + 1 })) : null;
+    await of(request).commit(given);
+    return {};
+  });
+  app.get<{ Params: InstanceParams }>(`${INSTANCE}/offsets`, async (request) => {
+    const committed = await of(request).committed(partitionsIn(await bodyOfGet(request)).partitions);
+    const offsets = committed.map(({ topic, partition, offset, metadata = '' }) => ({
+      topic,
+      partition,
+      offset,
+      metadata,
+    }));
+    return { offsets };
+  });
+
+  app.get<{ Params: InstanceParams; Querystring: { timeout?: string; max_bytes?: string } }>(
+    `${INSTANCE}/records`,
+    // Records are returned only once, so other origins must not trigger this.
+    { onRequest: context.origins.refuseUnasked },
+    async (request, reply) => {
+      const instance = of(request);
+      const { format, requestTimeoutMs } = instance.settings;
+      const { accept } = request.headers;
+      if (accept?.includes('vnd.kafka.') && !accept.includes(`.${format}.`) && !accept.includes('kafka.v2')) {
+        const sentence =
+          'The requested embedded data format does not match the deserializer for this consumer instance';
+        throw new RestError(RestCode.CONSUMER_FORMAT_MISMATCH, sentence);
+      }
+      const timeoutMs = numberIn(request.query.timeout, 'timeout', requestTimeoutMs);
+      const maxBytes = numberIn(request.query.max_bytes, 'max_bytes', DEFAULT_MAX_BYTES);
+      const limits = {
+        timeoutMs: Math.min(timeoutMs, MAX_REQUEST_TIMEOUT_MS),
+        maxBytes,
+        signal: lifeOf(reply.raw, context.stopping),
+      };
+      const slices = context.scheduler.slices().begin();
+      const records = await instance.read(limits, async (message) => {
+        if (slices.isOver) await slices.pause();
+        const { text, notJson } = await converted(recordText, { message, format }, context.executor);
+        if (text !== undefined) return text;
+        const what = `the ${notJson} of ${message.topic}-${message.partition} at ${message.offset}`;
+        throw new RestError(RestCode.KAFKA_ERROR, `${what} is not JSON; read it with the format binary`);
+      });
+      return reply
+        .type(`${contentTypeOf(format)}; charset=utf-8`)
+        .send(await listAsJson(records, (text) => text, context.scheduler));
+    },
+  );
+}
+
+function settingsIn(body: Body) {
+  const text = (key: string): string | undefined => {
+    const value = body?.[key];
+    if (typeof value === 'object' && value !== null) throw unprocessable(`${key} must be text`);
+    return value === undefined || value === null ? undefined : String(value);
+  };
+  const offsetReset = text('auto.offset.reset') ?? 'latest';
+  if (offsetReset !== 'earliest' && offsetReset !== 'latest') {
+    throw new RestError(
+      RestCode.INVALID_CONSUMER_CONFIG,
+      `auto.offset.reset=${offsetReset} is neither earliest nor latest`,
+    );
+  }
+  const timeoutMs = Number(text('consumer.request.timeout.ms') ?? DEFAULT_REQUEST_TIMEOUT_MS);
+  if (!Number.isInteger(timeoutMs) || timeoutMs < 0) {
+    throw new RestError(
+      RestCode.INVALID_CONSUMER_CONFIG,
+      'consumer.request.timeout.ms must be a number of milliseconds',
+    );
+  }
+  return {
+    name: text('id') ?? text('name'),
+    format: toFormat(text('format')?.toLowerCase() ?? 'binary'),
+    offsetReset,
+    autoCommit: (text('auto.commit.enable') ?? 'true') === 'true',
+    requestTimeoutMs: timeoutMs,
+  } as const;
+}
+
+async function topicsIn(body: Body, match: PatternMatcher): Promise<WantedTopics> {
+  const { topics, topic_pattern: pattern } = body ?? {};
+  if (Array.isArray(topics) && topics.every((topic) => typeof topic === 'string')) return topics;
+  if (typeof pattern !== 'string') throw unprocessable('topics must be a list of names, or topic_pattern a pattern');
+  const matching = (names: readonly string[]) =>
+    match(pattern, names).catch((cause: unknown) => {
+      if (!(cause instanceof PatternError)) throw cause;
+      if (cause.code === 'BUSY') throw new KafkaError('BROKER_NOT_AVAILABLE', cause.message, { cause });
+      throw new RestError(RestCode.UNPROCESSABLE, `topic_pattern: ${cause.message}`, { cause });
+    });
+  await matching([]);
+  return { matching };
+}
+
+function offsetsIn(body: Body): TopicPartitionOffset[] {
+  return positionsIn(body).offsets.map(({ metadata, ...at }) => ({ ...at, metadata: metadata ?? '' }));
+}
+
+/** REST Proxy clients send a GET with a body. */
+async function bodyOfGet(request: FastifyRequest): Promise<unknown> {
+  const chunks: Buffer[] = [];
+  let bytes = 0;
+  for await (const chunk of request.raw) {
+    bytes += chunk.length;
+    if (bytes > MAX_GET_BODY_BYTES) throw unprocessable('the body is too large');
+    chunks.push(chunk);
+  }
+  try {
+    return parseRequestJson(Buffer.concat(chunks).toString());
+  } catch (cause) {
+    throw new RestError(RestCode.UNPROCESSABLE, 'the body must be JSON: {"partitions":[…]}', { cause });
+  }
+}
+
+function numberIn(text: string | undefined, what: string, otherwise: number): number {
+  if (text === undefined) return otherwise;
+  if (!/^\d{1,9}$/.test(text)) throw unprocessable(`${what} must be a number`);
+  return Number(text);
+}
+
+function unprocessable(sentence: string): RestError {
+  return new RestError(RestCode.UNPROCESSABLE, sentence);
+}

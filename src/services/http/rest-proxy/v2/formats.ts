@@ -1,0 +1,65 @@
+/** The embedded formats of the REST Proxy, for keys and values in JSON. */
+
+import { isUtf8 } from 'node:buffer';
+import type { ConsumedMessage } from '../../../../client/messages.ts';
+import { type IsKept, stringify } from '../../json-text.ts';
+import { type JsonValue, shownJson } from '../../json-values.ts';
+import { conversion } from '../../message-texts.ts';
+import { RestError } from '../rest-error.ts';
+import { RestCode } from './rest-error.ts';
+
+export type Format = 'binary' | 'json';
+
+/** The content type of answers without records. */
+export const V2_TYPE = 'application/vnd.kafka.v2+json';
+
+const CONTENT_TYPE = /^application\/vnd\.kafka\.(?:([a-z]+)\.)?v[12]\+json$|^application\/(?:vnd\.kafka\+)?json$/;
+
+/** The format in a Content-Type. Default: binary, as in the REST Proxy. */
+export function formatOf(contentType: string | undefined): Format {
+  const bare = (contentType ?? '').split(';')[0]!.trim().toLowerCase();
+  const match = CONTENT_TYPE.exec(bare);
+  if (match === null) throw new RestError(RestCode.UNSUPPORTED_MEDIA_TYPE, `HTTP 415 Unsupported Media Type: ${bare}`);
+  return toFormat(match[1] ?? 'binary');
+}
+
+export function toFormat(name: string): Format {
+  if (name === 'binary' || name === 'json') return name;
+  throw new RestError(
+    RestCode.UNSUPPORTED_MEDIA_TYPE,
+    `format ${name} needs a schema registry, which this broker has none of: use binary or json`,
+  );
+}
+
+export function contentTypeOf(format: Format): string {
+  return `application/vnd.kafka.${format}.v2+json`;
+}
+
+/** The keys and values of a produce request keep their JSON text. */
+export const isRecordData: IsKept = ([list, , part]) => list === 'records' && (part === 'key' || part === 'value');
+
+/** A key or value in the form of Samsa's API. */
+export function toJsonValue(value: unknown, format: Format, what: string): JsonValue {
+  if (value === undefined || value === null) return null;
+  if (format === 'json') return { json: value };
+  if (typeof value === 'string') return { base64: value };
+  throw new RestError(RestCode.UNPROCESSABLE, `${what} is not base64; use the format json to send JSON`);
+}
+
+/** A consumed record as JSON `text`, or the part that is `notJson`. */
+export const recordText = conversion(
+  'rest-proxy-record',
+  ({ message, format }: { readonly message: ConsumedMessage; readonly format: Format }) => {
+    const { topic, partition, offset } = message;
+    const [key, value] = [decode(message.key, format), decode(message.value, format)];
+    if (key === undefined || value === undefined) return { notJson: key === undefined ? 'key' : 'value' };
+    return { text: stringify({ topic, key, value, partition, offset }) };
+  },
+);
+
+/** Undefined if the format is JSON and the bytes are not. */
+function decode(bytes: Buffer | null, format: Format): unknown {
+  if (bytes === null) return null;
+  if (format === 'binary') return bytes.toString('base64');
+  return isUtf8(bytes) ? shownJson(bytes.toString()) : undefined;
+}

@@ -1,0 +1,52 @@
+/** The REST Proxy, v2: producing, metadata and consumer instances, in the formats binary and json. */
+
+import { isUtf8 } from 'node:buffer';
+import type { FastifyInstance } from 'fastify';
+import { systemRandom } from '../../../../common/platform/random.ts';
+import type { HttpContext } from '../../context.ts';
+import { jsonParser, slicesOf } from '../../json-bodies.ts';
+import { InvalidJsonRequest, parseInSlices } from '../../request-json.ts';
+import { answerFailures, RestError } from '../rest-error.ts';
+import { ConsumerInstances } from './consumer-instances.ts';
+import { consumerRoutes } from './consumers.ts';
+import { isRecordData, V2_TYPE } from './formats.ts';
+import { RestCode, restError } from './rest-error.ts';
+import { topicRoutes } from './topics.ts';
+
+export async function restV2Routes(app: FastifyInstance, context: HttpContext): Promise<void> {
+  const instances = new ConsumerInstances(
+    { clock: context.clock, random: systemRandom },
+    context.config.httpStreamHeartbeatMs,
+  );
+  // Closes the instances when the server begins to stop, so that requests waiting for them are answered. The server's
+  // close waits for it.
+  let closed: Promise<void> | undefined;
+  const closeAll = (): Promise<void> => {
+    closed ??= instances.closeAll();
+    return closed;
+  };
+  context.stopping.addEventListener('abort', () => void closeAll(), { once: true });
+  app.addHook('onClose', closeAll);
+  context.onReset(() => instances.abandonAll());
+  await app.register(async (v2) => {
+    v2.addContentTypeParser('application/json', { parseAs: 'buffer' }, jsonParser(context.scheduler, isRecordData));
+    v2.addContentTypeParser<Buffer>(/^application\/vnd\.kafka/, { parseAs: 'buffer' }, (request, bytes, done) => {
+      if (!isUtf8(bytes)) return done(new RestError(RestCode.UNPROCESSABLE, 'the body is not UTF-8'));
+      if (bytes.length === 0) return done(null, undefined);
+      parseInSlices(bytes.toString(), isRecordData, slicesOf(request, context.scheduler)).then(
+        (body) => done(null, body),
+        (cause: unknown) => {
+          const why = cause instanceof InvalidJsonRequest ? cause.message : 'the body is not JSON';
+          done(new RestError(RestCode.UNPROCESSABLE, why, { cause }));
+        },
+      );
+    });
+    answerFailures(v2, context.logger, restError, V2_TYPE);
+    v2.addHook('onSend', async (_request, reply, payload) => {
+      if (reply.getHeader('content-type')?.toString().startsWith('application/json')) reply.type(V2_TYPE);
+      return payload;
+    });
+    topicRoutes(v2, context);
+    consumerRoutes(v2, context, instances);
+  });
+}

@@ -1,0 +1,141 @@
+/** Topics, partitions, brokers and producing in the REST Proxy, v2. */
+import type { FastifyInstance } from 'fastify';
+import { isRetriable } from '../../../../../protocol/errors.ts';
+import type { TopicMetadata } from '../../../../client/cluster.ts';
+import { ConfigResourceType, describeConfigs } from '../../../../client/configs.ts';
+import type { LocalClient } from '../../../../client/local/local-client.ts';
+import { EARLIEST, LATEST } from '../../../../client/offsets.ts';
+import type { HttpContext } from '../../context.ts';
+import { toMessages } from '../../messages.ts';
+import { partition } from '../../open-api/schemas.ts';
+import { Schemas } from '../../schemas.ts';
+import { RestError } from '../rest-error.ts';
+import { formatOf, toJsonValue } from './formats.ts';
+import { RestCode, restError } from './rest-error.ts';
+
+/** Error codes of single records. */
+const NON_RETRIABLE = 1;
+const RETRIABLE = 2;
+
+interface TopicParams {
+  readonly name: string;
+  readonly partition?: string;
+}
+
+const bodyIn = new Schemas().reader(
+  {
+    type: 'object',
+    properties: {
+      records: {
+        type: 'array',
+        minItems: 1,
+        items: {
+          type: 'object',
+          properties: { key: {}, value: {}, partition: { ...partition, type: ['integer', 'null'] } },
+          // A misspelled `value` would write a tombstone.
+          additionalProperties: false,
+        },
+      },
+    },
+    required: ['records'],
+    examples: [{ records: [{ value: 'S2Fma2E=' }] }],
+  },
+  'the body',
+);
+
+export function topicRoutes(app: FastifyInstance, context: HttpContext): void {
+  app.get('/topics', async (request) => {
+    const { topics } = await context.clientOf(request).metadata(null);
+    return topics.map(({ name }) => name ?? '').sort();
+  });
+  app.get<{ Params: TopicParams }>('/topics/:name', async (request) => {
+    const client = context.clientOf(request);
+    const { name: topic } = request.params;
+    const { partitions } = await topicNamed(client, topic);
+    return { name: topic, configs: await configsOf(client, topic), partitions: partitions.map(describe) };
+  });
+  app.get<{ Params: TopicParams }>('/topics/:name/partitions', async (request) => {
+    const { partitions } = await topicNamed(context.clientOf(request), request.params.name);
+    return partitions.map(describe);
+  });
+  app.get<{ Params: TopicParams }>('/topics/:name/partitions/:partition', async (request) => {
+    return describe(await partitionOf(context.clientOf(request), request.params));
+  });
+  app.get<{ Params: TopicParams }>('/topics/:name/partitions/:partition/offsets', async (request) => {
+    const client = context.clientOf(request);
+    const { name: topic } = request.params;
+    const { partitionIndex } = await partitionOf(client, request.params);
+    const [beginning, end] = await Promise.all(
+      [EARLIEST, LATEST].map((timestamp) => client.listOffsets(topic, [partitionIndex], timestamp)),
+    );
+    return { beginning_offset: beginning!.get(partitionIndex), end_offset: end!.get(partitionIndex) };
+  });
+  app.post<{ Params: TopicParams }>('/topics/:name', async (request) => {
+    const { name: topic } = request.params;
+    return produce(context, context.clientOf(request), topic, request.body, request.headers['content-type']);
+  });
+  app.post<{ Params: TopicParams }>('/topics/:name/partitions/:partition', async (request) => {
+    const client = context.clientOf(request);
+    const { name: topic } = request.params;
+    const { partitionIndex } = await partitionOf(client, request.params);
+    return produce(context, client, topic, request.body, request.headers['content-type'], partitionIndex);
+  });
+  app.get('/brokers', async (request) => {
+    const { brokers } = await context.clientOf(request).metadata([]);
+    return { brokers: brokers.map(({ nodeId }) => nodeId) };
+  });
+}
+
+async function topicNamed(client: LocalClient, topic: string): Promise<TopicMetadata> {
+  return client.topicMetadata(topic, { allowAutoTopicCreation: false }).catch((failure: unknown) => {
+    const error = restError(failure);
+    throw error.errorCode === RestCode.TOPIC_NOT_FOUND ? new RestError(error.errorCode, 'Topic not found.') : error;
+  });
+}
+
+async function partitionOf(client: LocalClient, { name: topic, partition }: TopicParams) {
+  const { partitions } = await topicNamed(client, topic);
+  const found = partitions.find(({ partitionIndex }) => String(partitionIndex) === partition);
+  if (found === undefined) throw new RestError(RestCode.PARTITION_NOT_FOUND, 'Partition not found.');
+  return found;
+}
+
+function describe({ partitionIndex, leaderId, replicaNodes, isrNodes }: TopicMetadata['partitions'][number]) {
+  const replicas = replicaNodes.map((broker) => ({
+    broker,
+    leader: broker === leaderId,
+    in_sync: isrNodes.includes(broker),
+  }));
+  return { partition: partitionIndex, leader: leaderId, replicas };
+}
+
+async function configsOf(client: LocalClient, topic: string): Promise<Record<string, string | null>> {
+  const configs = await describeConfigs(client.cluster, { type: ConfigResourceType.TOPIC, name: topic });
+  return Object.fromEntries(configs.map(({ name, value }) => [name, value]));
+}
+
+async function produce(
+  { scheduler }: HttpContext,
+  client: LocalClient,
+  topic: string,
+  body: unknown,
+  contentType: string | undefined,
+  onlyPartition?: number,
+) {
+  const format = formatOf(contentType);
+  const given = bodyIn(body).records.map(({ key, value, partition: wanted }, at) => ({
+    key: toJsonValue(key, format, `records[${at}].key`),
+    value: toJsonValue(value, format, `records[${at}].value`),
+    partition: onlyPartition ?? wanted ?? undefined,
+  }));
+  const outcomes = await client.produce(topic, await toMessages(given, scheduler));
+  return {
+    offsets: outcomes.map(({ partition, offset, error }) => {
+      if (error === null) return { partition, offset, error_code: null, error: null };
+      const code = isRetriable(error.error) ? RETRIABLE : NON_RETRIABLE;
+      return { partition, offset: null, error_code: code, error: error.message };
+    }),
+    key_schema_id: null,
+    value_schema_id: null,
+  };
+}

@@ -1,0 +1,105 @@
+/** `/v3/clusters/{id}/acls`. */
+import type { FastifyInstance } from 'fastify';
+import { createAcls, deleteAcls, describeAcls } from '../../../../admin/acls.ts';
+import {
+  type Acl,
+  AclOperation,
+  AclPermission,
+  PatternType,
+  ResourceType,
+} from '../../../../broker/metadata/image/acls.ts';
+import type { HttpContext } from '../../context.ts';
+import type { FromSchema } from '../../open-api/from-schema.ts';
+import type { Resource } from './resource.ts';
+import { badRequest } from './rest-error.ts';
+import { type ClusterParams, Scope } from './scope.ts';
+
+const ACLS = '/v3/clusters/:cluster/acls';
+const text = { type: 'string' } as const;
+/** A filter, or a new ACL. */
+const fields = {
+  type: 'object',
+  properties: {
+    resource_type: text,
+    resource_name: text,
+    pattern_type: text,
+    principal: text,
+    host: text,
+    operation: text,
+    permission: text,
+  },
+} as const;
+type Fields = FromSchema<typeof fields>;
+type Filter = { Params: ClusterParams; Querystring: Fields };
+const FILTER = { schema: { querystring: fields } };
+
+export function aclRoutes(app: FastifyInstance, context: HttpContext): void {
+  app.get<Filter>(ACLS, FILTER, async (request) => {
+    const scope = await Scope.of(context, request);
+    const acls = await describeAcls(scope.client.cluster, filter(request.query));
+    const data = acls.map((acl) => aclResource(scope, acl));
+    return scope.list('KafkaAcl', ['acls'], data);
+  });
+  app.post<{ Params: ClusterParams; Body: Fields }>(ACLS, { schema: { body: fields } }, async (request, reply) => {
+    const { client } = await Scope.of(context, request);
+    await createAcls(client.cluster, [creation(request.body)]);
+    reply.status(201);
+  });
+  app.delete<Filter>(ACLS, FILTER, async (request) => {
+    const scope = await Scope.of(context, request);
+    const removed = await deleteAcls(scope.client.cluster, [filter(request.query)]);
+    return { data: removed.map((acl) => aclResource(scope, acl)) };
+  });
+}
+
+function filter(fields: Fields) {
+  return {
+    resourceTypeFilter: codeOf(ResourceType, fields.resource_type ?? 'ANY'),
+    resourceNameFilter: fields.resource_name ?? null,
+    patternTypeFilter: codeOf(PatternType, fields.pattern_type ?? 'ANY'),
+    principalFilter: fields.principal ?? null,
+    hostFilter: fields.host ?? null,
+    operation: codeOf(AclOperation, fields.operation ?? 'ANY'),
+    permissionType: codeOf(AclPermission, fields.permission ?? 'ANY'),
+  };
+}
+
+function creation({ host = '*', pattern_type: patternType = 'LITERAL', ...fields }: Fields) {
+  const given = (name: keyof typeof fields, otherwise?: string): string => {
+    const value = fields[name] ?? otherwise;
+    if (value === undefined) throw badRequest(`${name} may not be empty`);
+    return value;
+  };
+  return {
+    resourceType: codeOf(ResourceType, given('resource_type')),
+    resourceName: given('resource_name', fields.resource_type === 'CLUSTER' ? 'kafka-cluster' : undefined),
+    resourcePatternType: codeOf(PatternType, patternType),
+    principal: given('principal'),
+    host,
+    operation: codeOf(AclOperation, given('operation')),
+    permissionType: codeOf(AclPermission, given('permission')),
+  };
+}
+
+function codeOf(codes: Readonly<Record<string, number>>, name: string): number {
+  const code = codes[name.toUpperCase()];
+  if (code === undefined) throw badRequest(`${name} is not one of ${Object.keys(codes).join(', ')}`);
+  return code;
+}
+
+function nameOf(codes: Readonly<Record<string, number>>, code: number): string {
+  return Object.entries(codes).find(([, each]) => each === code)?.[0] ?? 'UNKNOWN';
+}
+
+function aclResource(scope: Scope, acl: Acl): Resource {
+  const fields = {
+    resource_type: nameOf(ResourceType, acl.resourceType),
+    resource_name: acl.resourceName,
+    pattern_type: nameOf(PatternType, acl.patternType),
+    principal: acl.principal,
+    host: acl.host,
+    operation: nameOf(AclOperation, acl.operation),
+    permission: nameOf(AclPermission, acl.permissionType),
+  };
+  return scope.resource('KafkaAcl', ['acls'], fields, new URLSearchParams(fields));
+}

@@ -1,0 +1,138 @@
+/** Configurations of topics and brokers. */
+import type { FastifyInstance, FastifyRequest } from 'fastify';
+import {
+  alterConfigs,
+  type ConfigChange,
+  ConfigOperation,
+  ConfigResourceType,
+  describeConfigs,
+} from '../../../../client/configs.ts';
+import type { HttpContext } from '../../context.ts';
+import type { FromSchema } from '../../open-api/from-schema.ts';
+import { objectOf } from '../../open-api/schemas.ts';
+import { RestError } from '../rest-error.ts';
+import type { Config, Json } from './resource.ts';
+import { badRequest } from './rest-error.ts';
+import { type ClusterParams, Scope } from './scope.ts';
+
+/** Kafka's `ConfigSource`, by number. */
+const SOURCES = [
+  'UNKNOWN',
+  'DYNAMIC_TOPIC_CONFIG',
+  'DYNAMIC_BROKER_CONFIG',
+  'DYNAMIC_DEFAULT_BROKER_CONFIG',
+  'STATIC_BROKER_CONFIG',
+  'DEFAULT_CONFIG',
+  'DYNAMIC_BROKER_LOGGER_CONFIG',
+];
+const DEFAULT_CONFIG = 5;
+
+/** A new value, or one of several changes. */
+const change = {
+  type: 'object',
+  properties: { name: { type: 'string' }, value: { type: ['string', 'number', 'boolean', 'null'] }, operation: {} },
+} as const;
+/** More than a resource has configs. Brokers accept unknown names too, and the controller applies all in one turn. */
+const MAX_CHANGES = 1000;
+const changes = objectOf({ data: { type: 'array', maxItems: MAX_CHANGES, items: { ...change, required: ['name'] } } });
+
+type Params = ClusterParams & Readonly<Record<string, string>>;
+type Change = { Params: Params; Body: FromSchema<typeof change> };
+type Changes = { Params: Params; Body: FromSchema<typeof changes> };
+
+/** A kind of resource with configurations: its path and its identity. */
+interface Owner {
+  readonly kind: string;
+  readonly route: string;
+  readonly resourceType: number;
+  readonly resourceName: (params: Params) => string;
+  readonly path: (params: Params) => readonly string[];
+  readonly fields: (params: Params) => Json;
+}
+
+const OWNERS: readonly Owner[] = [
+  {
+    kind: 'KafkaTopicConfig',
+    route: '/v3/clusters/:cluster/topics/:topic/configs',
+    resourceType: ConfigResourceType.TOPIC,
+    resourceName: ({ topic = '' }) => topic,
+    path: ({ topic = '' }) => ['topics', topic, 'configs'],
+    fields: ({ topic }) => ({ topic_name: topic }),
+  },
+  {
+    kind: 'KafkaBrokerConfig',
+    route: '/v3/clusters/:cluster/brokers/:broker/configs',
+    resourceType: ConfigResourceType.BROKER,
+    resourceName: ({ broker = '' }) => broker,
+    path: ({ broker = '' }) => ['brokers', broker, 'configs'],
+    fields: ({ broker }) => ({ broker_id: Number(broker) }),
+  },
+  {
+    kind: 'KafkaClusterConfig',
+    route: '/v3/clusters/:cluster/broker-configs',
+    resourceType: ConfigResourceType.BROKER,
+    resourceName: () => '',
+    path: () => ['broker-configs'],
+    fields: () => ({ config_type: 'BROKER' }),
+  },
+];
+
+export function configRoutes(app: FastifyInstance, context: HttpContext): void {
+  for (const owner of OWNERS) {
+    const read = async (request: FastifyRequest<{ Params: Params }>) => {
+      const scope = await Scope.of(context, request);
+      const { params } = request;
+      const path = owner.path(params);
+      const configs = await describeConfigs(scope.client.cluster, resourceOf(owner, params));
+      const data = configs.map((config) =>
+        scope.resource(owner.kind, [...path, config.name], {
+          ...owner.fields(params),
+          name: config.name,
+          value: config.isSensitive ? null : config.value,
+          is_default: config.configSource === DEFAULT_CONFIG,
+          is_read_only: config.readOnly,
+          is_sensitive: config.isSensitive,
+          source: SOURCES[config.configSource] ?? 'UNKNOWN',
+          synonyms: config.synonyms.map(({ name, value, source }) => ({ name, value, source: SOURCES[source] })),
+        } satisfies Config & Json),
+      );
+      return scope.list(owner.kind, path, data);
+    };
+    const alter = async (request: FastifyRequest<{ Params: Params }>, changes: readonly ConfigChange[]) => {
+      const { client } = await Scope.of(context, request);
+      const resource = resourceOf(owner, request.params);
+      if (resource.type === ConfigResourceType.TOPIC) context.systemTopics.refuseConfigs(resource.name, changes);
+      await alterConfigs(client.cluster, resource, changes);
+    };
+
+    app.get<{ Params: Params }>(owner.route, read);
+    app.get<{ Params: Params }>(`${owner.route}/:config`, async (request) => {
+      const { data } = await read(request);
+      const found = data.find(({ name }: Json) => name === request.params.config);
+      if (found === undefined) throw new RestError(404, `Config ${request.params.config} cannot be found.`);
+      return found;
+    });
+    app.put<Change>(`${owner.route}/:config`, { schema: { body: change } }, async (request, reply) => {
+      await alter(request, [changeOf({ name: request.params.config!, value: request.body.value })]);
+      reply.status(204);
+    });
+    app.delete<{ Params: Params }>(`${owner.route}/:config`, async (request, reply) => {
+      await alter(request, [changeOf({ name: request.params.config!, operation: 'DELETE' })]);
+      reply.status(204);
+    });
+    app.post<Changes>(`${owner.route}::alter`, { schema: { body: changes } }, async (request, reply) => {
+      await alter(request, request.body.data.map(changeOf));
+      reply.status(204);
+    });
+  }
+}
+
+function resourceOf({ resourceType: type, resourceName }: Owner, params: Params) {
+  return { type, name: resourceName(params) };
+}
+
+function changeOf({ name, value, operation }: FromSchema<typeof changes>['data'][number]): ConfigChange {
+  if (operation === 'DELETE') return { name, value: null, configOperation: ConfigOperation.DELETE };
+  if (value === null || value === undefined) throw badRequest(`${name} must have a value`);
+  return { name, value: String(value), configOperation: ConfigOperation.SET };
+}

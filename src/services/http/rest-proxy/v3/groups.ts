@@ -1,0 +1,163 @@
+/** `/v3/clusters/{id}/consumer-groups`: groups, their members and their lags. */
+
+import type { FastifyInstance } from 'fastify';
+import { KafkaError } from '../../../../../protocol/errors.ts';
+import type { Member } from '../../../../client/groups/descriptions.ts';
+import { findGroup, type Group, type Lag, lagsOf, listGroups } from '../../../../client/groups/groups.ts';
+import type { TopicPartition } from '../../../../client/offsets.ts';
+import type { HttpContext } from '../../context.ts';
+import { RestError } from '../rest-error.ts';
+import type { Resource } from './resource.ts';
+import { type ClusterParams, Scope } from './scope.ts';
+
+type GroupParams = ClusterParams & { readonly group: string };
+type ConsumerParams = GroupParams & { readonly consumer: string };
+type LagParams = GroupParams & { readonly topic: string; readonly partition: string };
+
+const GROUPS = '/v3/clusters/:cluster/consumer-groups';
+
+export function groupRoutes(app: FastifyInstance, context: HttpContext): void {
+  app.get<{ Params: ClusterParams }>(GROUPS, async (request) => {
+    const scope = await Scope.of(context, request);
+    const { cluster } = scope.client;
+    const data = [];
+    for (const { groupId, type } of await listGroups(cluster)) {
+      // The API has no values for the types and states of other groups.
+      if (type !== 'classic' && type !== 'consumer') continue;
+      data.push(groupResource(scope, await findGroup(cluster, groupId)));
+    }
+    return scope.list('KafkaConsumerGroup', ['consumer-groups'], data);
+  });
+  app.get<{ Params: GroupParams }>(`${GROUPS}/:group`, async (request) => {
+    const scope = await Scope.of(context, request);
+    return groupResource(scope, await findGroup(scope.client.cluster, request.params.group));
+  });
+  app.get<{ Params: GroupParams }>(`${GROUPS}/:group/consumers`, async (request) => {
+    const scope = await Scope.of(context, request);
+    const { groupId, members } = await findGroup(scope.client.cluster, request.params.group);
+    const data = members.map((member) => consumerResource(scope, groupId, member));
+    return scope.list('KafkaConsumer', ['consumer-groups', groupId, 'consumers'], data);
+  });
+  app.get<{ Params: ConsumerParams }>(`${GROUPS}/:group/consumers/:consumer`, async (request) => {
+    const scope = await Scope.of(context, request);
+    const { groupId, members } = await findGroup(scope.client.cluster, request.params.group);
+    return consumerResource(scope, groupId, memberNamed(members, request.params.consumer));
+  });
+  app.get<{ Params: ConsumerParams }>(`${GROUPS}/:group/consumers/:consumer/assignments`, async (request) => {
+    const scope = await Scope.of(context, request);
+    const { groupId, members } = await findGroup(scope.client.cluster, request.params.group);
+    const { memberId, partitions } = memberNamed(members, request.params.consumer);
+    const data = partitions.map((each) => assignmentResource(scope, groupId, memberId, each));
+    const path = ['consumer-groups', groupId, 'consumers', memberId, 'assignments'];
+    return scope.list('KafkaConsumerAssignment', path, data);
+  });
+  app.get<{ Params: GroupParams }>(`${GROUPS}/:group/lags`, async (request) => {
+    const scope = await Scope.of(context, request);
+    const { group } = request.params;
+    const data = (await lagsIn(scope, group)).map((lag) => lagResource(scope, group, lag));
+    return scope.list('KafkaConsumerLag', ['consumer-groups', group, 'lags'], data);
+  });
+  app.get<{ Params: LagParams }>(`${GROUPS}/:group/lags/:topic/partitions/:partition`, async (request) => {
+    const scope = await Scope.of(context, request);
+    const { group, topic, partition } = request.params;
+    const lags = await lagsIn(scope, group);
+    const found = lags.find((lag) => lag.topic === topic && String(lag.partition) === partition);
+    if (found === undefined) throw new RestError(404, `Consumer group ${group} has no lag of ${topic}-${partition}.`);
+    return lagResource(scope, group, found);
+  });
+  app.get<{ Params: GroupParams }>(`${GROUPS}/:group/lag-summary`, async (request) => {
+    const scope = await Scope.of(context, request);
+    const { group } = request.params;
+    const lags = (await lagsIn(scope, group)).map(known);
+    const [most] = lags.toSorted((a, b) => b.lag - a.lag);
+    if (most === undefined) throw new RestError(404, `Consumer group ${group} has no offsets.`);
+    const { topic, partition, lag, member } = most;
+    return scope.resource('KafkaConsumerLagSummary', ['consumer-groups', group, 'lag-summary'], {
+      consumer_group_id: group,
+      max_lag_consumer_id: member?.memberId ?? '',
+      max_lag_instance_id: member?.instanceId ?? null,
+      max_lag_client_id: member?.clientId ?? '',
+      max_lag_topic_name: topic,
+      max_lag_partition_id: partition,
+      max_lag: lag,
+      total_lag: lags.reduce((sum, each) => sum + each.lag, 0),
+      max_lag_consumer: scope.related('consumer-groups', group, 'consumers', member?.memberId ?? ''),
+      max_lag_partition: scope.related('topics', topic, 'partitions', partition),
+    });
+  });
+}
+
+/** Confluent's API has no value for an unknown lag, and 0 would mean that the group has caught up. */
+function known({ end, lag, ...rest }: Lag): Lag & { readonly end: number; readonly lag: number } {
+  if (end !== null && lag !== null) return { ...rest, end, lag };
+  const why = end === null ? 'it has no leader' : 'the share group has not read it yet';
+  throw new KafkaError('LEADER_NOT_AVAILABLE', `the lag of ${rest.topic}-${rest.partition} is unknown: ${why}`);
+}
+
+async function lagsIn({ client: { cluster } }: Scope, group: string): Promise<Lag[]> {
+  return lagsOf(cluster, await findGroup(cluster, group));
+}
+
+/** For example, `PreparingRebalance` becomes `PREPARING_REBALANCE`. */
+function stateName(state: string): string {
+  return state.replaceAll(/(?<=[a-z])([A-Z])/g, '_$1').toUpperCase();
+}
+
+function groupResource(scope: Scope, { groupId, type, state, coordinator, assignor, members }: Group): Resource {
+  const path = ['consumer-groups', groupId];
+  return scope.resource('KafkaConsumerGroup', path, {
+    consumer_group_id: groupId,
+    is_simple: type === 'classic' && members.length === 0 && assignor === '',
+    partition_assignor: assignor,
+    state: stateName(state),
+    type: type.toUpperCase(),
+    coordinator: scope.related('brokers', coordinator),
+    consumers: scope.related(...path, 'consumers'),
+    lag_summary: scope.related(...path, 'lag-summary'),
+  });
+}
+
+function consumerResource(scope: Scope, groupId: string, { memberId, instanceId, clientId }: Member): Resource {
+  const path = ['consumer-groups', groupId, 'consumers', memberId];
+  return scope.resource('KafkaConsumer', path, {
+    consumer_group_id: groupId,
+    consumer_id: memberId,
+    instance_id: instanceId,
+    client_id: clientId,
+    assignments: scope.related(...path, 'assignments'),
+  });
+}
+
+function memberNamed(members: readonly Member[], consumer: string): Member {
+  const found = members.find(({ memberId }) => memberId === consumer);
+  if (found === undefined) throw new RestError(404, `Consumer ${consumer} cannot be found.`);
+  return found;
+}
+
+function assignmentResource(scope: Scope, groupId: string, memberId: string, { topic, partition }: TopicPartition) {
+  const group = ['consumer-groups', groupId];
+  const at = [topic, 'partitions', partition];
+  return scope.resource('KafkaConsumerAssignment', [...group, 'consumers', memberId, 'assignments', ...at], {
+    consumer_group_id: groupId,
+    consumer_id: memberId,
+    topic_name: topic,
+    partition_id: partition,
+    partition: scope.related('topics', ...at),
+    lag: scope.related(...group, 'lags', ...at),
+  });
+}
+
+function lagResource(scope: Scope, groupId: string, position: Lag): Resource {
+  const { topic, partition, offset, end, lag, member } = known(position);
+  return scope.resource('KafkaConsumerLag', ['consumer-groups', groupId, 'lags', topic, 'partitions', partition], {
+    consumer_group_id: groupId,
+    topic_name: topic,
+    partition_id: partition,
+    consumer_id: member?.memberId ?? '',
+    instance_id: member?.instanceId ?? null,
+    client_id: member?.clientId ?? '',
+    current_offset: offset ?? end - lag,
+    log_end_offset: end,
+    lag,
+  });
+}

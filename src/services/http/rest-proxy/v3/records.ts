@@ -1,0 +1,243 @@
+/** Producing with the REST Proxy, v3: a stream of records with a report for each, or a batch. */
+
+import { Readable } from 'node:stream';
+import type { FastifyInstance } from 'fastify';
+import { KafkaError } from '../../../../../protocol/errors.ts';
+import type { Login } from '../../../../broker/security/sasl/mechanism.ts';
+import { parseInstant } from '../../../../client/iso-time.ts';
+import type { LocalClient } from '../../../../client/local/local-client.ts';
+import type { HttpContext } from '../../context.ts';
+import { jsonParser } from '../../json-bodies.ts';
+import type { JsonPath } from '../../json-text.ts';
+import type { JsonValue } from '../../json-values.ts';
+import { toMessage } from '../../messages.ts';
+import type { FromSchema } from '../../open-api/from-schema.ts';
+import { produceEach } from '../../produce-each.ts';
+import { parseInSlices } from '../../request-json.ts';
+import { Schemas } from '../../schemas.ts';
+import type { Admitted } from '../../server/admission.ts';
+import { loginEnded } from '../../server/authentication.ts';
+import { mapInSlices } from '../../sliced-json.ts';
+import { RestError } from '../rest-error.ts';
+import { JsonStream, JsonStreamError } from './json-stream.ts';
+import type { Json } from './resource.ts';
+import { badRequest, restV3Error } from './rest-error.ts';
+import { Scope } from './scope.ts';
+import type { TopicParams } from './topics.ts';
+
+const RECORDS = '/v3/clusters/:cluster/topics/:topic/records';
+/** The limit of `records:batch`, as in Confluent's. */
+const MAX_BATCH_ENTRIES = 10;
+const BATCH_ERROR = 42_208;
+
+const data = {
+  type: ['object', 'null'],
+  properties: { type: { type: 'string', default: 'BINARY' }, data: {} },
+  // Such as `schema_id`: the data would be stored without its schema.
+  additionalProperties: { type: 'null' },
+} as const;
+const recordIn = new Schemas({ useDefaults: true }).reader(
+  {
+    type: 'object',
+    properties: {
+      partition_id: { type: ['integer', 'null'], minimum: 0, maximum: 2 ** 31 - 1 },
+      timestamp: { type: ['string', 'integer', 'null'] },
+      headers: {
+        type: 'array',
+        default: [],
+        items: {
+          type: 'object',
+          properties: { name: { type: 'string' }, value: { type: ['string', 'null'] } },
+          required: ['name'],
+        },
+      },
+      key: data,
+      value: data,
+      id: {},
+    },
+    // A misspelled `value` would write a tombstone.
+    additionalProperties: { type: 'null' },
+  },
+  'the record',
+);
+
+type Parsed = Exclude<ReturnType<typeof parsed>, RestError>;
+
+interface Target {
+  readonly client: LocalClient;
+  readonly clusterId: string;
+  readonly topic: string;
+}
+
+export async function recordRoutes(app: FastifyInstance, context: HttpContext): Promise<void> {
+  app.addContentTypeParser('application/json', { parseAs: 'buffer' }, jsonParser(context.scheduler, isRecordData));
+  app.post<{ Params: TopicParams; Body: Json | undefined }>(`${RECORDS}::batch`, async (request, reply) => {
+    const { client, clusterId } = await Scope.of(context, request);
+    const target = { client, clusterId, topic: request.params.topic };
+    const entries = request.body?.entries;
+    if (!Array.isArray(entries) || entries.length === 0) throw new RestError(BATCH_ERROR, 'Empty batch.');
+    if (entries.length > MAX_BATCH_ENTRIES) throw new RestError(BATCH_ERROR, 'Too many entries in batch.');
+    if (new Set(entries.map(idOf)).size < entries.length) {
+      throw new RestError(BATCH_ERROR, 'Batch entry IDs are not distinct.');
+    }
+    const reports = await produce(target, await mapInSlices(entries, parsed, context.scheduler));
+    const withIds = reports.map((report, at) => ({ id: idOf(entries[at], at), ...report }));
+    reply.status(207);
+    return {
+      successes: withIds.filter(({ error_code: code }) => code === 200),
+      failures: withIds.filter(({ error_code: code }) => code !== 200),
+    };
+  });
+
+  await app.register(async (streaming) => {
+    streaming.removeAllContentTypeParsers();
+    // Only accept JSON, and require the type: browsers let any page send other types to this machine without asking.
+    streaming.addContentTypeParser('application/json', (_request, payload, done) => done(null, payload));
+    const options = { config: { isEndless: true } };
+    streaming.post<{ Params: TopicParams; Body: Readable | undefined }>(RECORDS, options, async (request, reply) => {
+      const { client, clusterId } = await Scope.of(context, request);
+      const target = { client, clusterId, topic: request.params.topic, login: context.loginOf(request) };
+      if (request.body === undefined) throw badRequest('the body contains no record');
+      const share = context.admitted(request);
+      // The stream may last any time and reserves memory only for records in progress.
+      share.last();
+      const reports = reportsOf(target, request.body, context, share);
+      const first = await reports.next();
+      if (first.done === true) throw badRequest('the body contains no record');
+      reply.status(first.value.error_code > 999 ? Math.floor(first.value.error_code / 100) : first.value.error_code);
+      return reply.type('application/json').send(
+        Readable.from(
+          (async function* () {
+            yield `${JSON.stringify(first.value)}\r\n`;
+            for await (const report of reports) yield `${JSON.stringify(report)}\r\n`;
+          })(),
+        ),
+      );
+    });
+  });
+}
+
+/** The keys and values of a record or batch keep their JSON text. */
+function isRecordData(path: JsonPath): boolean {
+  return path.at(-1) === 'data' && (path.at(-2) === 'key' || path.at(-2) === 'value');
+}
+
+/** Yields a report for each record, in order. Records that arrive together are produced together. */
+async function* reportsOf(
+  target: Target & { readonly login: Login },
+  body: Readable,
+  { config, scheduler }: HttpContext,
+  share: Admitted,
+): AsyncGenerator<Report> {
+  const stream = new JsonStream(config.httpRequestMaxBytes);
+  const read = async (text: string): Promise<Parsed | RestError> => {
+    try {
+      return parsed(await parseInSlices(text, isRecordData, scheduler.slices()));
+    } catch (failure) {
+      return failure instanceof SyntaxError
+        ? badRequest(`a record is not JSON: ${failure.message}`)
+        : restV3Error(failure);
+    }
+  };
+  let heldBytes = 0;
+  try {
+    for await (const chunk of body) {
+      if (!target.login.holds()) {
+        yield failed(restV3Error(loginEnded()));
+        return;
+      }
+      if (!share.grow(chunk.length)) {
+        yield failed(new RestError(503, 'http.max.in.flight.bytes is reached'));
+        return;
+      }
+      heldBytes += chunk.length;
+      yield* await produce(target, await mapInSlices(stream.push(chunk), read, scheduler));
+      const doneBytes = Math.max(0, heldBytes - stream.begunChars);
+      share.shrink(doneBytes);
+      heldBytes -= doneBytes;
+    }
+    stream.end();
+  } catch (failure) {
+    if (!(failure instanceof JsonStreamError)) throw failure;
+    yield failed(badRequest(failure.message));
+  }
+}
+
+type Report = Json & { readonly error_code: number };
+
+async function produce(
+  { client, clusterId, topic }: Target,
+  records: readonly (Parsed | RestError)[],
+): Promise<Report[]> {
+  const messages = records.map((record) => (record instanceof RestError ? record : record.message));
+  const sizes = records.map((record) => (record instanceof RestError ? {} : record.sizes));
+  const results = await produceEach(client, topic, messages, { allowAutoTopicCreation: false });
+  return results.map((result, at) => {
+    if (result instanceof Error) return failed(restV3Error(result));
+    if (result.error !== null) return failed(restV3Error(result.error));
+    const { partition, offset, timestamp } = result;
+    return {
+      error_code: 200,
+      cluster_id: clusterId,
+      topic_name: topic,
+      partition_id: partition,
+      offset,
+      timestamp: new Date(timestamp).toISOString(),
+      ...sizes[at],
+    };
+  });
+}
+
+function failed({ errorCode, message }: RestError): Report {
+  return { error_code: errorCode, message };
+}
+
+/** An invalid record gets an error as its report. */
+function parsed(given: unknown) {
+  try {
+    const { partition_id: partition, timestamp, headers, key, value } = recordIn(given);
+    const message = toMessage({
+      key: toJsonValue(key, 'key'),
+      value: toJsonValue(value, 'value'),
+      headers: headers.map(({ name, value: bytes = null }) => ({ key: name, value: bytes && { base64: bytes } })),
+      partition: partition ?? undefined,
+      timestamp: timeIn(timestamp),
+    });
+    const sizeOf = (of: Data, bytes: Buffer | null) =>
+      of === undefined || of === null ? undefined : { type: of.type, size: bytes?.length ?? 0 };
+    return { message, sizes: { key: sizeOf(key, message.key), value: sizeOf(value, message.value) } };
+  } catch (failure) {
+    if (failure instanceof RestError) return failure;
+    if (failure instanceof KafkaError) return badRequest(failure.message);
+    throw failure;
+  }
+}
+
+/** The id of a batch entry: its own, or else its index. */
+function idOf(entry: unknown, at: number): string {
+  const id = typeof entry === 'object' && entry !== null && 'id' in entry ? entry.id : undefined;
+  return typeof id === 'string' || typeof id === 'number' ? String(id) : String(at);
+}
+
+type Data = FromSchema<typeof data> | undefined;
+
+function toJsonValue(given: Data, what: string): JsonValue {
+  if (given === undefined || given === null || given.data === undefined || given.data === null) return null;
+  const { type, data: content } = given;
+  if (type === 'JSON') return { json: content };
+  if (type !== 'BINARY' && type !== 'STRING') {
+    throw new RestError(42_206, `${what}.type ${type} needs a schema registry: use BINARY, JSON or STRING`);
+  }
+  if (typeof content !== 'string') throw badRequest(`${what}.data must be a string`);
+  return type === 'STRING' ? content : { base64: content };
+}
+
+function timeIn(timestamp: string | number | null | undefined): number | undefined {
+  if (timestamp === undefined || timestamp === null) return undefined;
+  const { seconds = Number.NaN, nanos = 0 } = parseInstant(String(timestamp)) ?? {};
+  // Kafka's timestamps have milliseconds. Confluent's REST Proxy drops further digits too.
+  const time = typeof timestamp === 'number' ? timestamp : seconds * 1000 + Math.floor(nanos / 1e6);
+  if (!Number.isInteger(time) || Number.isNaN(new Date(time).getTime()))
+    throw badRequest('timestamp must be an ISO 8601 date that exists, with a time and a zone: 2024-02-29T12:00:00Z');
+  return time;
+}

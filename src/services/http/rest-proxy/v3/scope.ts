@@ -1,0 +1,83 @@
+import type { FastifyRequest } from 'fastify';
+import { sameClusterId } from '../../../../../protocol/cluster-id.ts';
+import type { ClusterMetadata } from '../../../../client/cluster.ts';
+import type { LocalClient } from '../../../../client/local/local-client.ts';
+import type { HttpContext } from '../../context.ts';
+import { RestError } from '../rest-error.ts';
+import type { Json, Resource } from './resource.ts';
+
+export interface ClusterParams {
+  readonly cluster: string;
+}
+
+/** The parts of a path below a cluster: `['topics', 't']`. */
+type Path = readonly (string | number)[];
+
+/** The cluster of a request, and the form of all answers about it: resources with a kind and links, and lists of them. */
+export class Scope {
+  readonly client: LocalClient;
+  readonly metadata: ClusterMetadata;
+  readonly clusterId: string;
+  readonly #base: string;
+
+  private constructor(client: LocalClient, metadata: ClusterMetadata, { protocol, host }: FastifyRequest) {
+    this.client = client;
+    this.metadata = metadata;
+    this.clusterId = metadata.clusterId ?? '';
+    this.#base = `${protocol}://${host}/v3/clusters`;
+  }
+
+  /** Rejects with 404 if the path names another cluster, or a broker that is not there. */
+  static async of(context: HttpContext, request: FastifyRequest): Promise<Scope> {
+    const client = context.clientOf(request);
+    const metadata = await client.metadata([]);
+    const scope = new Scope(client, metadata, request);
+    const { cluster = scope.clusterId, broker } = request.params as Partial<
+      ClusterParams & { readonly broker: string }
+    >;
+    if (!sameClusterId(cluster ?? '', scope.clusterId)) throw new RestError(404, `Cluster ${cluster} cannot be found.`);
+    if (broker !== undefined && !metadata.brokers.some(({ nodeId }) => String(nodeId) === broker)) {
+      throw new RestError(404, `Broker ${broker} cannot be found.`);
+    }
+    return scope;
+  }
+
+  /** @param query results of queries have no name */
+  resource(kind: string, path: Path, fields: Json, query?: URLSearchParams): Resource {
+    const self = this.#link(path);
+    const metadata = query === undefined ? { self, resource_name: this.#nameOf(path) } : { self: `${self}?${query}` };
+    return { kind, metadata, cluster_id: this.clusterId, ...fields };
+  }
+
+  list(kind: string, path: Path, data: readonly Resource[]) {
+    return listAt(this.#link(path), kind, data);
+  }
+
+  /** The list of all clusters, which is this one. */
+  clusters(cluster: Resource) {
+    return listAt(this.#base, 'KafkaCluster', [cluster]);
+  }
+
+  /** A link to related resources. */
+  related(...path: Path): { readonly related: string } {
+    return { related: this.#link(path) };
+  }
+
+  #link(path: Path): string {
+    return [this.#base, ...[this.clusterId, ...path].map((part) => encodeURIComponent(part))].join('/');
+  }
+
+  /** For example, `topics/t/partitions/1` becomes `crn:///kafka=…/topic=t/partition=1`. */
+  #nameOf(path: Path): string {
+    let name = `crn:///kafka=${this.clusterId}`;
+    for (let at = 0; at < path.length; at += 2) {
+      const id = path[at + 1];
+      name += id === undefined ? `/${path[at]}` : `/${String(path[at]).replace(/s$/, '')}=${id}`;
+    }
+    return name;
+  }
+}
+
+function listAt(self: string, kind: string, data: readonly Resource[]) {
+  return { kind: `${kind}List`, metadata: { self, next: null }, data };
+}

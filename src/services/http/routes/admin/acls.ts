@@ -1,0 +1,126 @@
+/** ACLs, with names in place of Kafka's codes. */
+import type { FastifyInstance } from 'fastify';
+import { KafkaError } from '../../../../../protocol/errors.ts';
+import { createAcls, deleteAcls, describeAcls } from '../../../../admin/acls.ts';
+import {
+  type Acl,
+  AclOperation,
+  AclPermission,
+  PatternType,
+  ResourceType,
+} from '../../../../broker/metadata/image/acls.ts';
+import type { HttpContext } from '../../context.ts';
+import { aclList, acl as aclSchema, newAcls } from '../../open-api/access.ts';
+import type { FromSchema } from '../../open-api/from-schema.ts';
+import { failures } from '../../open-api/schemas.ts';
+
+type NamedAcl = FromSchema<typeof aclSchema>;
+
+const ALL = {
+  resourceTypeFilter: ResourceType.ANY,
+  resourceNameFilter: null,
+  patternTypeFilter: PatternType.ANY,
+  principalFilter: null,
+  hostFilter: null,
+  operation: AclOperation.ANY,
+  permissionType: AclPermission.ANY,
+} as const;
+
+export function aclRoutes(app: FastifyInstance, context: HttpContext): void {
+  app.get(
+    '/acls',
+    {
+      schema: {
+        operationId: 'listAcls',
+        summary: 'Who may do what',
+        response: { 200: { description: 'By principal and resource', ...aclList }, ...failures },
+      },
+    },
+    async (request): Promise<FromSchema<typeof aclList>> => {
+      try {
+        const acls = (await describeAcls(context.clientOf(request).cluster, ALL)).flatMap(named);
+        const keyOf = (acl: NamedAcl): string => [acl.principal, acl.resource, acl.name, acl.operation].join('\0');
+        return { acls: acls.sort((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1)), isEnforced: true };
+      } catch (failure) {
+        if (!(failure instanceof KafkaError && failure.error === 'SECURITY_DISABLED')) throw failure;
+        return { acls: [], isEnforced: false };
+      }
+    },
+  );
+
+  app.post<{ Body: FromSchema<typeof newAcls> }>(
+    '/acls',
+    {
+      schema: {
+        operationId: 'createAcls',
+        summary: 'Add ACLs',
+        body: newAcls,
+        response: { 204: { description: 'They apply, or did already', type: 'null' }, ...failures },
+      },
+    },
+    async (request, reply) => {
+      const creations = request.body.acls
+        .map(coded)
+        .map(({ patternType: resourcePatternType, ...acl }) => ({ ...acl, resourcePatternType }));
+      await createAcls(context.clientOf(request).cluster, creations);
+      reply.status(204);
+    },
+  );
+
+  app.delete<{ Querystring: NamedAcl }>(
+    '/acls',
+    {
+      schema: {
+        operationId: 'deleteAcl',
+        summary: 'Remove exactly this ACL',
+        querystring: aclSchema,
+        response: { 204: { description: 'The ACL was removed', type: 'null' }, ...failures },
+      },
+    },
+    async (request, reply) => {
+      const { resourceType, resourceName, patternType, principal, host, ...rest } = coded(request.query);
+      const filter = {
+        ...rest,
+        resourceTypeFilter: resourceType,
+        resourceNameFilter: resourceName,
+        patternTypeFilter: patternType,
+        principalFilter: principal,
+        hostFilter: host,
+      };
+      const removed = await deleteAcls(context.clientOf(request).cluster, [filter]);
+      if (removed.length === 0)
+        throw new KafkaError('RESOURCE_NOT_FOUND', 'there is no such ACL; GET /acls lists them');
+      reply.status(204);
+    },
+  );
+}
+
+function coded({ principal, permission, operation, resource, pattern, name, host }: NamedAcl): Acl {
+  return {
+    resourceType: codeOf(ResourceType, resource),
+    resourceName: name,
+    patternType: codeOf(PatternType, pattern),
+    principal,
+    host,
+    operation: codeOf(AclOperation, operation),
+    permissionType: codeOf(AclPermission, permission),
+  };
+}
+
+/** Empty for an ACL with codes of a later Kafka. */
+function named(acl: Acl): NamedAcl[] {
+  const { properties } = aclSchema;
+  const permission = properties.permission.enum.find((each) => codeOf(AclPermission, each) === acl.permissionType);
+  const operation = properties.operation.enum.find((each) => codeOf(AclOperation, each) === acl.operation);
+  const resource = properties.resource.enum.find((each) => codeOf(ResourceType, each) === acl.resourceType);
+  const pattern = properties.pattern.enum.find((each) => codeOf(PatternType, each) === acl.patternType);
+  if (permission === undefined || operation === undefined || resource === undefined || pattern === undefined) return [];
+  return [
+    { principal: acl.principal, permission, operation, resource, pattern, name: acl.resourceName, host: acl.host },
+  ];
+}
+
+/** The schema allows only names that have a code. */
+function codeOf(codes: Readonly<Record<string, number>>, name: string): number {
+  return codes[name.toUpperCase()]!;
+}

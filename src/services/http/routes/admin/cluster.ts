@@ -1,0 +1,92 @@
+/** The whole cluster: its nodes and their health, and their work during the last hour. */
+
+import type { FastifyInstance } from 'fastify';
+import { clusterHealth } from '../../../../admin/health/cluster-health.ts';
+import { fromBrokers, reported } from '../../../../client/reports.ts';
+import { hostAndPort } from '../../../../common/net/address.ts';
+import { checkMayDescribeCluster } from '../../cluster-access.ts';
+import type { HttpContext } from '../../context.ts';
+import { HISTORY_REPORT } from '../../observability/history.ts';
+import { THROTTLED_REPORT } from '../../observability/throttled.ts';
+import { history as historySchema } from '../../open-api/broker.ts';
+import { clusterHistory, cluster as clusterSchema, throttledClient, throttledList } from '../../open-api/cluster.ts';
+import type { FromSchema } from '../../open-api/from-schema.ts';
+import { failures } from '../../open-api/schemas.ts';
+import { Schemas } from '../../schemas.ts';
+import { type BrokerRouteOptions, logDirOf } from '../broker.ts';
+
+/** How long to wait for other nodes. The console must say within seconds that one is gone. */
+const PATIENCE = { patienceMs: 2_000 };
+
+export function clusterRoutes(
+  app: FastifyInstance,
+  context: HttpContext,
+  { broker, history }: BrokerRouteOptions,
+): void {
+  app.get(
+    '/cluster',
+    {
+      schema: {
+        operationId: 'describeCluster',
+        summary: 'All nodes, what is wrong, and what to do',
+        description: 'Needs DESCRIBE on the cluster if ACLs are enforced. Counts the topics that the user may see.',
+        response: { 200: { description: 'As this broker sees it', ...clusterSchema }, ...failures },
+      },
+    },
+    async (request): Promise<FromSchema<typeof clusterSchema>> => {
+      checkMayDescribeCluster(request, context, broker);
+      const health = await clusterHealth(context.clientOf(request).cluster, PATIENCE.patienceMs);
+      const nodes = health.nodes.map(({ endpoint, logDirs, ...node }) => ({
+        ...node,
+        address: endpoint && hostAndPort(endpoint.host, endpoint.port),
+        logDirs: logDirs.map(logDirOf),
+      }));
+      return { ...health, nodes };
+    },
+  );
+
+  const readHistory = new Schemas().reader(historySchema, 'the history');
+  app.get(
+    '/cluster/history',
+    {
+      schema: {
+        operationId: 'clusterHistory',
+        summary: 'The work of each live broker during the last hour',
+        description: 'Needs DESCRIBE on the cluster if ACLs are enforced, and DESCRIBE_CONFIGS for the other brokers.',
+        response: { 200: { description: 'By id, each as `/broker/history`', ...clusterHistory }, ...failures },
+      },
+    },
+    async (request): Promise<FromSchema<typeof clusterHistory>> => {
+      checkMayDescribeCluster(request, context, broker);
+      const reports = await fromBrokers(context.clientOf(request).cluster, PATIENCE, async (cluster, id) =>
+        id === context.config.nodeId ? history.columns() : readHistory(await reported(cluster, id, HISTORY_REPORT)),
+      );
+      return { brokers: reports.map(({ id, report }) => ({ id, history: report })) };
+    },
+  );
+
+  app.get(
+    '/cluster/throttled',
+    {
+      schema: {
+        operationId: 'listThrottled',
+        summary: 'The clients that are above a quota, on the brokers that serve HTTP',
+        response: { 200: { description: 'At most 30 for each broker', ...throttledList }, ...failures },
+      },
+    },
+    async (request): Promise<FromSchema<typeof throttledList>> => {
+      checkMayDescribeCluster(request, context, broker);
+      const isReport = request.compileValidationSchema(throttledReport);
+      const reports = await fromBrokers(context.clientOf(request).cluster, PATIENCE, (cluster, id) =>
+        reported(cluster, id, THROTTLED_REPORT),
+      );
+      const clientsOf = (report: unknown): FromSchema<typeof throttledClient>[] =>
+        Array.isArray(report) && isReport(report) ? report : [];
+      return {
+        clients: reports.flatMap(({ id, report }) => clientsOf(report).map((each) => ({ ...each, broker: id }))),
+      };
+    },
+  );
+}
+
+const throttledReport = { type: 'array', items: throttledClient };

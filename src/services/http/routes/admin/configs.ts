@@ -1,0 +1,104 @@
+/** The configs of topics and brokers. */
+import type { FastifyInstance, FastifyRequest } from 'fastify';
+import { KafkaError } from '../../../../../protocol/errors.ts';
+import { listenerBaseName } from '../../../../broker/config/broker-synonyms.ts';
+import { brokerKeyNames, findBrokerKey, findThrottleKey } from '../../../../broker/config/settings.ts';
+import { refuseUnknownTopicConfigs } from '../../../../broker/config/topic-config.ts';
+import { unitOf, withoutUnit } from '../../../../broker/config/units.ts';
+import { alterConfigs, ConfigOperation, ConfigResourceType, describeConfigs } from '../../../../client/configs.ts';
+import { didYouMean } from '../../../../common/collections/closest-name.ts';
+import { type ConfigView, configViews, type Level } from '../../config-views.ts';
+import type { HttpContext } from '../../context.ts';
+import { brokerParams, changedConfigs, configChanges, configList } from '../../open-api/configs.ts';
+import type { FromSchema } from '../../open-api/from-schema.ts';
+import { failures } from '../../open-api/schemas.ts';
+import { topicParams } from '../../open-api/topics.ts';
+
+interface Route {
+  Params: { readonly name?: string; readonly id?: string };
+  Body: FromSchema<typeof configChanges>;
+}
+
+const OWNERS = [
+  { path: '/topics/:name/configs', params: topicParams, noun: 'Topic', whose: 'a topic' },
+  { path: '/cluster/brokers/:id/configs', params: brokerParams, noun: 'Broker', whose: 'a broker, or of all brokers' },
+] as const;
+
+export function configRoutes(app: FastifyInstance, context: HttpContext): void {
+  const read = async (request: FastifyRequest<Pick<Route, 'Params'>>): Promise<ConfigView[]> => {
+    const { level, type, name } = ownerOf(request.params);
+    const resource = { type, name: level === 'all brokers' ? String(context.config.nodeId) : name };
+    const { cluster } = context.clientOf(request);
+    if (level === 'broker' && !(await cluster.metadata([])).brokers.some(({ nodeId }) => nodeId === Number(name))) {
+      throw new KafkaError('RESOURCE_NOT_FOUND', `the cluster has no live broker ${name}`);
+    }
+    return configViews(await describeConfigs(cluster, resource), level);
+  };
+
+  for (const { path, params, noun, whose } of OWNERS) {
+    app.get<Pick<Route, 'Params'>>(
+      path,
+      {
+        schema: {
+          operationId: `describe${noun}Configs`,
+          summary: `The configs of ${whose}, with explanations`,
+          params,
+          response: { 200: { description: 'By name', ...configList }, ...failures },
+        },
+      },
+      async (request): Promise<FromSchema<typeof configList>> => ({ configs: await read(request) }),
+    );
+
+    app.patch<Route>(
+      path,
+      {
+        schema: {
+          operationId: `change${noun}Configs`,
+          summary: `Change configs of ${whose}`,
+          description: 'All of them or none. The others stay as they are.',
+          params,
+          body: configChanges,
+          response: { 200: { description: 'The values before and after', ...changedConfigs }, ...failures },
+        },
+      },
+      async (request): Promise<FromSchema<typeof changedConfigs>> => {
+        const { configs, preview = false } = request.body;
+        const { level, ...resource } = ownerOf(request.params);
+        const changes = Object.entries(configs).map(([name, value]) => ({
+          name,
+          value: value === null ? null : withoutUnit(String(value), unitOf(name)),
+          configOperation: value === null ? ConfigOperation.DELETE : ConfigOperation.SET,
+        }));
+        const before = new Map((await read(request)).map((config) => [config.name, config]));
+        for (const { name } of changes) if (!before.has(name)) refuseUnknown(name, level);
+        if (level === 'topic') context.systemTopics.refuseConfigs(resource.name, changes);
+        await alterConfigs(context.clientOf(request).cluster, resource, changes, { validateOnly: preview });
+        const told = changes.map(({ name, value }) => {
+          const { value: from = null, inherited = null, isSecret = isSecretKey(name) } = before.get(name) ?? {};
+          return { name, from, to: isSecret ? null : (value ?? inherited) };
+        });
+        return { configs: told, changed: !preview };
+      },
+    );
+  }
+}
+
+function ownerOf({ name, id = '' }: Route['Params']): { level: Level; type: number; name: string } {
+  if (name !== undefined) return { level: 'topic', type: ConfigResourceType.TOPIC, name };
+  const type = ConfigResourceType.BROKER;
+  return id === 'default' ? { level: 'all brokers', type, name: '' } : { level: 'broker', type, name: id };
+}
+
+/** Kafka would store a misspelt key of a broker, as one of a plug-in. */
+function refuseUnknown(name: string, level: Level): void {
+  if (level === 'topic') {
+    refuseUnknownTopicConfigs({ [name]: '' });
+  } else if ((findBrokerKey(name) ?? findThrottleKey(name) ?? listenerBaseName(name) ?? null) === null) {
+    throw new KafkaError('INVALID_CONFIG', `Unknown broker config name: ${name}.${didYouMean(name, brokerKeyNames())}`);
+  }
+}
+
+/** For keys that were not described before. */
+function isSecretKey(name: string): boolean {
+  return name.startsWith('listener.name.') || findBrokerKey(name)?.type === 'PASSWORD';
+}

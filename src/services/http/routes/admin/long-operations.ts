@@ -1,0 +1,217 @@
+/** Operations that move data. They answer with a plan for a preview, and otherwise run in the background (ADR 0063). */
+import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import { KafkaError } from '../../../../../protocol/errors.ts';
+import { count } from '../../../../admin/health/finding.ts';
+import { unitOf, withoutUnit } from '../../../../broker/config/units.ts';
+import type { HttpContext } from '../../context.ts';
+import type { FromSchema } from '../../open-api/from-schema.ts';
+import {
+  balancing,
+  chosenMoves,
+  lastOperation,
+  nodeParams,
+  operation,
+  plan,
+  removal,
+  replacement,
+  topicWish,
+} from '../../open-api/operations.ts';
+import { failures } from '../../open-api/schemas.ts';
+import type { Operation, Work } from '../../operation-runner.ts';
+import { lifeOf } from '../../server/lifecycle.ts';
+import type { BrokerRouteOptions } from '../broker.ts';
+import { addressOf, adminAccess, rateOf } from './operation-support.ts';
+
+type Answer = Promise<FromSchema<typeof plan> | Operation>;
+type NodeRoute<Body> = { Params: FromSchema<typeof nodeParams>; Body: FromSchema<Body> };
+
+const response = {
+  200: { description: 'The plan', ...plan },
+  202: { description: 'It has started. `GET /cluster/operation` of this broker shows its progress', ...operation },
+  ...failures,
+} as const;
+
+export function longOperationRoutes(app: FastifyInstance, context: HttpContext, options: BrokerRouteOptions): void {
+  const access = adminAccess(context, options);
+  const start = (request: FastifyRequest, reply: FastifyReply, title: string, work: Work): Operation => {
+    const started = context.operations.start(context, request, title, work);
+    reply.status(202);
+    return started;
+  };
+
+  app.post<{ Body: FromSchema<typeof balancing> }>(
+    '/cluster/balance',
+    {
+      schema: {
+        operationId: 'balanceCluster',
+        summary: 'Even out replicas, bytes, traffic and leaders over brokers and racks',
+        body: balancing,
+        response,
+      },
+    },
+    async (request, reply): Answer => {
+      const { preview, sampleMs, throttle } = request.body;
+      const { admin, cluster } = await access(request, preview);
+      const settings = { sampleMs, bytesPerSecond: rateOf(throttle) };
+      if (!preview) {
+        return start(request, reply, 'Balance', (own, run) => admin.balanceCluster(own, { ...run, ...settings }));
+      }
+      const signal = lifeOf(reply.raw, context.stopping);
+      const { layout, moves, findings } = await admin.previewBalance(cluster, { ...settings, signal });
+      return { moves, brokers: admin.sharesOf(layout, moves), findings, changed: false };
+    },
+  );
+
+  app.post<NodeRoute<typeof removal>>(
+    '/cluster/nodes/:id/removal',
+    {
+      schema: {
+        operationId: 'removeNode',
+        summary: 'Empty a node, and take it out of the quorum and the registrations',
+        description: 'A step of the operation says when the node may be switched off. It ends after that.',
+        params: nodeParams,
+        body: removal,
+        response,
+      },
+    },
+    async (request, reply): Answer => {
+      const { id } = request.params;
+      const { preview, throttle } = request.body;
+      const { admin, cluster } = await access(request, preview);
+      const settings = { bytesPerSecond: rateOf(throttle), wait: true };
+      const { layout, moves, isVoter, isBroker } = await admin.planNodeRemoval(cluster, id);
+      if (!preview) {
+        const work: Work = (own, run) => admin.removeNode(own, id, { ...run, ...settings });
+        return start(request, reply, `Removal of node ${id}`, work);
+      }
+      const steps = [
+        ...(isVoter ? [`node ${id} leaves the quorum`] : []),
+        ...(isVoter || isBroker ? [`node ${id} is unregistered when it has stopped`] : []),
+      ];
+      return { moves, brokers: admin.sharesOf(layout, moves), steps, changed: false };
+    },
+  );
+
+  app.post<NodeRoute<typeof replacement>>(
+    '/cluster/nodes/:id/replacement',
+    {
+      schema: {
+        operationId: 'replaceNode',
+        summary: 'Give a node whose disk is gone its vote and its replicas back',
+        description: 'A step of the operation says when to start the node with an empty disk.',
+        params: nodeParams,
+        body: replacement,
+        response,
+      },
+    },
+    async (request, reply): Answer => {
+      const { id } = request.params;
+      const { preview, throttle, address } = request.body;
+      const { admin, cluster } = await access(request, preview);
+      const settings = { bytesPerSecond: rateOf(throttle), address: addressOf(address) };
+      const { isRunning, needsVote, replicas, bytes, findings } = await admin.planReplacement(cluster, id);
+      if (!preview) {
+        const work: Work = (own, run) => admin.replaceNode(own, id, { ...run, ...settings });
+        return start(request, reply, `Replacement of node ${id}`, work);
+      }
+      const steps = [
+        ...(isRunning ? [] : [`node ${id} must start with an empty disk`]),
+        ...(needsVote ? [`node ${id} gets its vote again`] : []),
+        ...(replicas > 0 ? [`node ${id} copies ${count(replicas, 'replica')} with ${count(bytes, 'byte')}`] : []),
+      ];
+      return { moves: [], steps, findings, changed: false };
+    },
+  );
+
+  app.post<{ Body: FromSchema<typeof chosenMoves> }>(
+    '/cluster/moves',
+    {
+      schema: {
+        operationId: 'startMoves',
+        summary: 'Give partitions other replicas',
+        description: 'The JSON file of `kafka-reassign-partitions` is a valid body.',
+        body: chosenMoves,
+        response,
+      },
+    },
+    async (request, reply): Answer => {
+      const { preview, partitions, throttle } = request.body;
+      const { admin, cluster } = await access(request, preview);
+      const bytesPerSecond = rateOf(throttle);
+      const planned = await admin.planChosenMoves(cluster, partitions);
+      if (preview) return { ...planned, changed: false };
+      const work: Work = (own, run) => admin.runChosenMoves(own, partitions, { ...run, bytesPerSecond });
+      return start(request, reply, 'Moves of partitions', work);
+    },
+  );
+
+  app.patch<{ Body: FromSchema<typeof topicWish> }>(
+    '/topics',
+    {
+      schema: {
+        operationId: 'changeTopics',
+        summary: 'Change the partitions, replicas and configs of many topics',
+        description:
+          '`min.insync.replicas` follows `replicationFactor`, unless `configs` has it. Without `replicationFactor` the ' +
+          'change is complete with the answer 200, and needs no permission for the cluster.',
+        body: topicWish,
+        response,
+      },
+    },
+    async (request, reply): Answer => {
+      const { preview, throttle, configs: given = {}, ...rest } = request.body;
+      const isLong = rest.replicationFactor !== undefined;
+      if (!isLong && rest.partitions === undefined && Object.keys(given).length === 0) {
+        throw new KafkaError('INVALID_REQUEST', 'nothing to change: give partitions, replicationFactor or configs');
+      }
+      const { admin, cluster } = await access(request, isLong ? preview : null);
+      const bytesPerSecond = rateOf(throttle);
+      const values = Object.entries(given).map(([name, value]) => [
+        name,
+        value === null ? null : withoutUnit(String(value), unitOf(name)),
+      ]);
+      const wish = { ...rest, configs: Object.fromEntries(values) };
+      const planned = await admin.planTopicChanges(cluster, wish);
+      admin.refuseSystemTopicChanges(planned, context.systemTopics);
+      const work: Work = (own, run) => admin.changeTopics(own, wish, planned, { ...run, bytesPerSecond });
+      if (!preview && isLong) return start(request, reply, `Change of ${wish.topics.join(', ')}`, work);
+      if (!preview)
+        await context.outliving(request, (own) => work(own.cluster, { signal: context.stopping, onEvent() {} }));
+      return { topics: planned.topics, moves: planned.moves, changed: !preview };
+    },
+  );
+
+  const told = { 200: { description: 'Null if this broker has run none', ...lastOperation }, ...failures };
+  app.get(
+    '/cluster/operation',
+    {
+      schema: {
+        operationId: 'describeOperation',
+        summary: 'The operation that this broker runs, or its last one',
+        response: told,
+      },
+    },
+    async (request): Promise<FromSchema<typeof lastOperation>> => {
+      await access(request, true);
+      return { operation: context.operations.last };
+    },
+  );
+
+  app.delete(
+    '/cluster/operation',
+    {
+      schema: {
+        operationId: 'stopOperation',
+        summary: 'Stop the operation that this broker runs',
+        description:
+          'It is `stopping` until it has cancelled its moves and removed its throttles. Complete moves stay.',
+        response: told,
+      },
+    },
+    async (request): Promise<FromSchema<typeof lastOperation>> => {
+      await access(request, false);
+      void context.operations.stop('a user has stopped it');
+      return { operation: context.operations.last };
+    },
+  );
+}

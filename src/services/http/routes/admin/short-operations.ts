@@ -1,0 +1,154 @@
+/** Operations on a cluster that are complete with their answer: elections, controllers, features, throttles, and moves in progress. */
+import type { FastifyInstance } from 'fastify';
+import { KafkaError } from '../../../../../protocol/errors.ts';
+import { levelsOfRelease } from '../../../../broker/metadata/releases.ts';
+import type { HttpContext } from '../../context.ts';
+import type { FromSchema } from '../../open-api/from-schema.ts';
+import * as schemas from '../../open-api/operations.ts';
+import { failures } from '../../open-api/schemas.ts';
+import type { BrokerRouteOptions } from '../broker.ts';
+import { addressOf, adminAccess, rateOf } from './operation-support.ts';
+
+type Access = ReturnType<typeof adminAccess>;
+type Body<Name extends keyof typeof schemas> = { Body: FromSchema<(typeof schemas)[Name]> };
+type Answer<Name extends keyof typeof schemas> = Promise<FromSchema<(typeof schemas)[Name]>>;
+
+export function shortOperationRoutes(app: FastifyInstance, context: HttpContext, options: BrokerRouteOptions): void {
+  const access = adminAccess(context, options);
+  for (const add of [moveRoutes, electionRoutes, controllerRoutes, featureRoutes, throttleRoutes]) add(app, access);
+}
+
+function described(operationId: string, summary: string, answer: object, request: object = {}) {
+  return {
+    schema: { operationId, summary, ...request, response: { 200: { description: 'Done', ...answer }, ...failures } },
+  };
+}
+
+function moveRoutes(app: FastifyInstance, access: Access): void {
+  app.get(
+    '/cluster/moves',
+    described('listMoves', 'The moves in progress, whoever has started them', schemas.moveList),
+    async (request): Answer<'moveList'> => {
+      const { admin, cluster } = await access(request, true);
+      return { moves: await admin.describeMoves(cluster) };
+    },
+  );
+  app.post<Body<'cancellation'>>(
+    '/cluster/moves/cancel',
+    described('cancelMoves', 'Give moving partitions their earlier replicas back', schemas.cancelled, {
+      body: schemas.cancellation,
+    }),
+    async (request): Answer<'cancelled'> => {
+      const { preview, topics = [], partition } = request.body;
+      const { admin, cluster } = await access(request, preview);
+      return { ...(await admin.cancelChosenMoves(cluster, { topics, partition }, preview)), changed: !preview };
+    },
+  );
+}
+
+function electionRoutes(app: FastifyInstance, access: Access): void {
+  app.post<Body<'election'>>(
+    '/cluster/elections',
+    described('electLeaders', 'Give partitions back to their preferred leaders, the first replicas', schemas.elected, {
+      body: schemas.election,
+    }),
+    async (request): Answer<'elected'> => {
+      const { preview, topic, partition, unclean = false } = request.body;
+      if (topic === undefined && unclean) throw new KafkaError('INVALID_REQUEST', 'an unclean election needs a topic');
+      const { admin, cluster } = await access(request, preview);
+      const kind = unclean ? 'unclean' : 'preferred';
+      const planned = await admin.planElections(cluster, kind, {
+        topics: topic === undefined ? [] : [topic],
+        partition,
+      });
+      return { partitions: preview ? planned : await admin.holdElections(cluster, kind, planned), changed: !preview };
+    },
+  );
+}
+
+function controllerRoutes(app: FastifyInstance, access: Access): void {
+  app.get(
+    '/cluster/controllers',
+    described('listControllers', 'The controllers with and without a vote', schemas.controllerList),
+    async (request): Answer<'controllerList'> => {
+      const { admin, cluster } = await access(request, true);
+      return { controllers: await admin.listControllers(cluster) };
+    },
+  );
+  app.put<Body<'vote'> & { Params: FromSchema<typeof schemas.nodeParams> }>(
+    '/cluster/controllers/:id',
+    described('changeVote', 'Make a controller a voter, or take its vote', schemas.voterChange, {
+      params: schemas.nodeParams,
+      body: schemas.vote,
+    }),
+    async (request): Answer<'voterChange'> => {
+      const { id } = request.params;
+      const { preview, isVoter, address } = request.body;
+      const { admin, cluster } = await access(request, preview);
+      const { from, to, isNeeded } = isVoter
+        ? await admin.addController(cluster, id, { address: addressOf(address), dryRun: preview })
+        : await admin.removeController(cluster, id, preview);
+      return { from, to, changed: isNeeded && !preview };
+    },
+  );
+}
+
+function featureRoutes(app: FastifyInstance, access: Access): void {
+  app.get(
+    '/cluster/features',
+    described('listFeatures', 'The supported and current feature levels', schemas.featureList),
+    async (request): Answer<'featureList'> => {
+      const { admin, cluster } = await access(request, true);
+      return admin.listFeatures(cluster);
+    },
+  );
+  app.patch<Body<'featureWish'>>(
+    '/cluster/features',
+    described('changeFeatures', 'Upgrade or downgrade feature levels', schemas.featureChanges, {
+      body: schemas.featureWish,
+    }),
+    async (request): Answer<'featureChanges'> => {
+      const { preview, direction, release, levels = {} } = request.body;
+      const { admin, cluster } = await access(request, preview);
+      const features = await admin.changeFeatures(cluster, {
+        direction,
+        release: release === undefined ? undefined : levelsOfRelease(release),
+        levels: new Map(Object.entries(levels)),
+        dryRun: preview,
+      });
+      return { features, changed: !preview && features.length > 0 };
+    },
+  );
+}
+
+function throttleRoutes(app: FastifyInstance, access: Access): void {
+  app.get(
+    '/cluster/throttles',
+    described('listThrottles', 'The throttles of replication', schemas.throttleList),
+    async (request): Answer<'throttleList'> => {
+      const { admin, cluster } = await access(request, true);
+      return admin.listThrottles(cluster);
+    },
+  );
+  app.put<Body<'newThrottle'>>(
+    '/cluster/throttles',
+    described('setThrottle', 'Limit the moves in progress', schemas.throttleSet, { body: schemas.newThrottle }),
+    async (request): Answer<'throttleSet'> => {
+      const { preview, throttle, topics = [] } = request.body;
+      const { admin, cluster } = await access(request, preview);
+      const wish = { bytesPerSecond: rateOf(throttle), topics, dryRun: preview };
+      return { ...(await admin.setThrottle(cluster, wish)), changed: !preview };
+    },
+  );
+  app.post<Body<'throttleRemoval'>>(
+    '/cluster/throttles/remove',
+    described('removeThrottles', 'Remove the throttles of all live brokers and all topics', schemas.throttlesRemoved, {
+      body: schemas.throttleRemoval,
+    }),
+    async (request): Answer<'throttlesRemoved'> => {
+      const { preview, topics = [] } = request.body;
+      const { admin, cluster } = await access(request, preview);
+      return { ...(await admin.removeThrottles(cluster, { topics, dryRun: preview })), changed: !preview };
+    },
+  );
+}

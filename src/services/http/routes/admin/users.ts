@@ -1,0 +1,130 @@
+/** Users that log in with SCRAM, and quotas. */
+import type { FastifyInstance } from 'fastify';
+import { KafkaError } from '../../../../../protocol/errors.ts';
+import { scramMechanisms } from '../../../../../protocol/sasl/scram.ts';
+import { alterQuotas, describeQuotas } from '../../../../admin/quotas.ts';
+import { describeUsers, removePassword, setPassword } from '../../../../admin/users.ts';
+import { unitOf, withoutUnit } from '../../../../broker/config/units.ts';
+import type { HttpContext } from '../../context.ts';
+import { DEFAULT_OWNER, newPassword, quotaChanges, quotaList, userList, userParams } from '../../open-api/access.ts';
+import type { FromSchema } from '../../open-api/from-schema.ts';
+import { failures } from '../../open-api/schemas.ts';
+
+type UserRoute = { Params: FromSchema<typeof userParams> };
+
+export function userRoutes(app: FastifyInstance, context: HttpContext): void {
+  app.get(
+    '/users',
+    {
+      schema: {
+        operationId: 'listUsers',
+        summary: 'The users that log in with SCRAM',
+        response: { 200: { description: 'By name', ...userList }, ...failures },
+      },
+    },
+    async (request): Promise<FromSchema<typeof userList>> => {
+      const users = await describeUsers(context.clientOf(request).cluster);
+      return { users: users.sort((a, b) => (a.name < b.name ? -1 : 1)) };
+    },
+  );
+
+  app.put<UserRoute & { Body: FromSchema<typeof newPassword> }>(
+    '/users/:name',
+    {
+      schema: {
+        operationId: 'setPassword',
+        summary: 'Make a user, or change the password',
+        description: 'For SCRAM-SHA-256 and SCRAM-SHA-512, so that no earlier password stays valid.',
+        params: userParams,
+        body: newPassword,
+        response: { 204: { description: 'The user can log in', type: 'null' }, ...failures },
+      },
+    },
+    async (request, reply) => {
+      const { name } = request.params;
+      // Users may change their own password. The work must go on if that ends their connection.
+      await context.outliving(request, async ({ cluster }) => {
+        // Kafka accepts one change of a user in a request.
+        for (const mechanism of scramMechanisms) await setPassword(cluster, name, request.body.password, mechanism);
+      });
+      reply.status(204);
+    },
+  );
+
+  app.delete<UserRoute>(
+    '/users/:name',
+    {
+      schema: {
+        operationId: 'deleteUser',
+        summary: 'Delete the passwords of a user. Its ACLs and quotas stay',
+        params: userParams,
+        response: { 204: { description: 'The user can no longer log in', type: 'null' }, ...failures },
+      },
+    },
+    async (request, reply) => {
+      const { name } = request.params;
+      await context.outliving(request, async ({ cluster }) => {
+        const user = (await describeUsers(cluster)).find((each) => each.name === name);
+        if (user === undefined) throw new KafkaError('RESOURCE_NOT_FOUND', `there is no user ${name}`);
+        const used = scramMechanisms.filter((each) =>
+          user.credentials.some(({ mechanism }) => mechanism === each.name),
+        );
+        for (const mechanism of used) await removePassword(cluster, name, mechanism);
+      });
+      reply.status(204);
+    },
+  );
+}
+
+export function quotaRoutes(app: FastifyInstance, context: HttpContext): void {
+  app.get(
+    '/quotas',
+    {
+      schema: {
+        operationId: 'listQuotas',
+        summary: 'The quotas of users, client ids and addresses',
+        response: { 200: { description: 'By owner', ...quotaList }, ...failures },
+      },
+    },
+    async (request): Promise<FromSchema<typeof quotaList>> => {
+      const shown = (name: string | null | undefined) => (name === null ? DEFAULT_OWNER : name);
+      const quotas = (await describeQuotas(context.clientOf(request).cluster)).map(({ owner, values }) => ({
+        user: shown(owner.user),
+        clientId: shown(owner['client-id']),
+        ip: shown(owner.ip),
+        values,
+      }));
+      return { quotas: quotas.sort((a, b) => (JSON.stringify(a) < JSON.stringify(b) ? -1 : 1)) };
+    },
+  );
+
+  app.patch<{ Body: FromSchema<typeof quotaChanges> }>(
+    '/quotas',
+    {
+      schema: {
+        operationId: 'changeQuotas',
+        summary: 'Set or remove quotas of a user, a client id, both together, or an address',
+        body: quotaChanges,
+        response: { 204: { description: 'The quotas apply', type: 'null' }, ...failures },
+      },
+    },
+    async (request, reply) => {
+      const { user, clientId, ip, values } = request.body;
+      if ((user ?? clientId ?? ip) === undefined) {
+        throw new KafkaError('INVALID_REQUEST', `name the quota's owner: user, clientId or ip`);
+      }
+      const stored = (name: string | undefined) => (name === DEFAULT_OWNER ? null : name);
+      const owner = { user: stored(user), 'client-id': stored(clientId), ip: stored(ip) };
+      const changes = Object.entries(values).map(([key, value]) => [key, numberOf(key, value)] as const);
+      await alterQuotas(context.clientOf(request).cluster, owner, changes);
+      reply.status(204);
+    },
+  );
+}
+
+function numberOf(key: string, value: string | number | null): number | null {
+  if (typeof value !== 'string') return value;
+  const number = Number(withoutUnit(value, unitOf(key)));
+  if (Number.isFinite(number)) return number;
+  throw new KafkaError('INVALID_REQUEST', `${key} is ${JSON.stringify(value)}, which is not a number`);
+}

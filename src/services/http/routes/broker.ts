@@ -1,0 +1,93 @@
+/** This broker: its addresses and disks, and its work during the last hour. */
+import type { FastifyInstance } from 'fastify';
+import packageJson from '../../../../package.json' with { type: 'json' };
+import type { HttpEndpoint } from '../../../broker/config/listeners/http-listeners.ts';
+import { SECURITY_PROTOCOLS } from '../../../broker/config/listeners/listeners.ts';
+import type { Broker } from '../../../broker/node/broker.ts';
+import { errorOf } from '../../../client/errors.ts';
+import { describeLogDirs, isNearlyFull, type LogDir } from '../../../client/log-dirs.ts';
+import { hostAndPort, urlOf } from '../../../common/net/address.ts';
+import { checkMayDescribeCluster } from '../cluster-access.ts';
+import type { HttpContext } from '../context.ts';
+import type { History } from '../observability/history.ts';
+import { broker as brokerSchema, history as historySchema } from '../open-api/broker.ts';
+import type { FromSchema } from '../open-api/from-schema.ts';
+import { failures } from '../open-api/schemas.ts';
+
+export interface BrokerRouteOptions {
+  readonly broker: Pick<Broker, 'authorizer' | 'audit' | 'advertisedListeners' | 'clusterId'>;
+  readonly history: History;
+  readonly startedMs: number;
+  /** The addresses of HTTP. Complete when requests arrive. */
+  readonly httpListeners: readonly HttpEndpoint[];
+}
+
+export function brokerRoutes(app: FastifyInstance, context: HttpContext, options: BrokerRouteOptions): void {
+  const { broker, history, startedMs, httpListeners } = options;
+  const { nodeId, roles } = context.config;
+
+  app.get(
+    '/broker',
+    {
+      schema: {
+        operationId: 'describeBroker',
+        summary: 'This broker with its addresses and disks',
+        description: 'Needs DESCRIBE on the cluster if ACLs are enforced.',
+        response: { 200: { description: 'The broker that answers', ...brokerSchema }, ...failures },
+      },
+    },
+    async (request): Promise<FromSchema<typeof brokerSchema>> => {
+      checkMayDescribeCluster(request, context, broker);
+      // The first connection is the one to this broker.
+      const logDirs = await describeLogDirs(await context.clientOf(request).cluster.any());
+      return {
+        id: nodeId,
+        clusterId: broker.clusterId,
+        version: packageJson.version,
+        roles: (['broker', 'controller'] as const).filter((role) => roles[role]),
+        startedMs,
+        listeners: broker.advertisedListeners.map(({ name, host, port, securityProtocol }) => ({
+          name,
+          protocol: SECURITY_PROTOCOLS[securityProtocol]!,
+          address: hostAndPort(host, port),
+        })),
+        http: httpListeners.map(urlOf),
+        logDirs: logDirs.map(logDirOf),
+      };
+    },
+  );
+
+  app.get(
+    '/broker/history',
+    {
+      schema: {
+        operationId: 'brokerHistory',
+        summary: 'The work of this broker during the last hour',
+        description:
+          'Columns of equal length with an entry for each interval, the oldest first. Needs DESCRIBE on the cluster if ACLs ' +
+          'are enforced.',
+        response: {
+          200: { description: 'Nothing before the first interval after the start', ...historySchema },
+          ...failures,
+        },
+      },
+    },
+    async (request): Promise<FromSchema<typeof historySchema>> => {
+      checkMayDescribeCluster(request, context, broker);
+      return history.columns();
+    },
+  );
+}
+
+export function logDirOf({ logDir: path, totalBytes, usableBytes, topics, ...answer }: LogDir) {
+  const logs = topics.flatMap(({ partitions }) => partitions);
+  return {
+    path,
+    totalBytes: totalBytes < 0 ? null : totalBytes,
+    usableBytes: usableBytes < 0 ? null : usableBytes,
+    isNearlyFull: isNearlyFull({ usableBytes, totalBytes }),
+    usedBytes: logs.reduce((sum, { partitionSize }) => sum + partitionSize, 0),
+    partitions: logs.length,
+    error: errorOf(answer)?.error ?? null,
+  };
+}

@@ -1,0 +1,63 @@
+import type { FastifyInstance } from 'fastify';
+import { KafkaError } from '../../../../protocol/errors.ts';
+import type { HttpContext } from '../context.ts';
+import { converted, messageText } from '../message-texts.ts';
+import { messageBytes } from '../messages.ts';
+import { formatOffsets } from '../offset-vector.ts';
+import { consumeQuery, page } from '../open-api/consume.ts';
+import { failures } from '../open-api/schemas.ts';
+import { type ConsumeQuery, openReader } from '../open-reader.ts';
+import { decoding } from '../schema-messages.ts';
+import { type Found, search } from '../search/search.ts';
+import { listAsJson } from '../sliced-json.ts';
+
+/** JSON is about as large as the stored record with its property names; base64 adds a third. */
+const JSON_FACTOR = 2;
+
+export function consumeRoutes(app: FastifyInstance, context: HttpContext): void {
+  const { httpConsumeMaxRecords, httpConsumeMaxBytes, httpConsumeMaxWaitMs } = context.config;
+  app.get<{ Querystring: ConsumeQuery }>(
+    '/consume',
+    {
+      schema: {
+        operationId: 'consume',
+        summary: 'Read messages of a topic',
+        description:
+          'Without a partition, all partitions are read. `next` contains the query parameters for the messages after those ' +
+          'read. When nothing is there, the answer waits for up to `wait` milliseconds for a first message. With `search`, ' +
+          'an answer can have no messages although there are more to search.',
+        querystring: consumeQuery(httpConsumeMaxRecords, httpConsumeMaxWaitMs),
+        response: { 200: { description: 'The messages, and where to read on', ...page }, ...failures },
+      },
+    },
+    async (request, reply) => {
+      const { partition, max: maxMessages, wait: maxWaitMs, format, search: text } = request.query;
+      const { clock, scheduler, executor, stopping: signal } = context;
+      const memory = context.admitted(request);
+      const ports = { client: context.clientOf(request), clock, slices: scheduler.slices(), memory };
+      const opened = await openReader(request.query, ports);
+      if (text !== undefined) context.checkMayRead(request, 'TOPIC', request.query.topic);
+      const reader = request.query.decode ? decoding(opened, request, context) : opened;
+      const limits = { maxMessages, maxBytes: httpConsumeMaxBytes, maxWaitMs, turn: context.nextTurn(), signal };
+      const searching = { ...ports, sandbox: context.sandbox, owner: context.poolClientOf(request) };
+      const { messages, searched }: Found =
+        text === undefined ? { messages: await reader.read(limits) } : await search(reader, text, limits, searching);
+      const heldBytes = messages.reduce((sum, each) => sum + messageBytes(each), 0);
+      if (!memory.grow(heldBytes * JSON_FACTOR)) {
+        throw new KafkaError('BROKER_NOT_AVAILABLE', 'http.max.in.flight.bytes is reached');
+      }
+      const more = await reader.hasMore();
+      const { offsets } = reader;
+      const next =
+        partition === undefined ? { offset: formatOffsets(offsets) } : { partition, offset: offsets.get(partition) };
+      const around = { before: '{"messages":', after: `,${JSON.stringify({ next, more, searched }).slice(1)}` };
+      const body = await listAsJson(
+        messages,
+        (message) => converted(messageText, { message, format }, executor),
+        scheduler,
+        around,
+      );
+      return reply.type('application/json; charset=utf-8').send(body);
+    },
+  );
+}

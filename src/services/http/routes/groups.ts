@@ -1,0 +1,138 @@
+/** Consumer groups: their members, offsets and lags. */
+import type { FastifyInstance } from 'fastify';
+import { KafkaError } from '../../../../protocol/errors.ts';
+import { summarizeGroups } from '../../../client/groups/group-summaries.ts';
+import { deleteGroup, findGroup, lagsOf } from '../../../client/groups/groups.ts';
+import { moveOffsets, planReset } from '../../../client/groups/reset-offsets.ts';
+import { OFFSET_SPECS, type OffsetSpec, parseOffsetSpec } from '../../../client/offset-spec.ts';
+import type { HttpContext } from '../context.ts';
+import type { FromSchema } from '../open-api/from-schema.ts';
+import {
+  groupDetails,
+  groupList,
+  groupListQuery,
+  groupParams,
+  groupQuery,
+  movedOffsets,
+  offsetReset,
+} from '../open-api/groups.ts';
+import { failures } from '../open-api/schemas.ts';
+
+interface GroupRoute {
+  Params: FromSchema<typeof groupParams>;
+  Querystring: FromSchema<typeof groupQuery>;
+}
+
+export function groupRoutes(app: FastifyInstance, context: HttpContext): void {
+  app.get<{ Querystring: FromSchema<typeof groupListQuery> }>(
+    '/groups',
+    {
+      schema: {
+        operationId: 'listGroups',
+        summary: 'The consumer groups with their lags',
+        querystring: groupListQuery,
+        response: { 200: { description: 'By name', ...groupList }, ...failures },
+      },
+    },
+    async (request): Promise<FromSchema<typeof groupList>> => {
+      const groups = await summarizeGroups(context.clientOf(request).cluster, request.query.topic);
+      const listed = groups.map(({ groupId: group, type, state, members, lag }) => ({
+        group,
+        type,
+        state,
+        members,
+        lag,
+      }));
+      return { groups: listed.sort((a, b) => (a.group < b.group ? -1 : 1)) };
+    },
+  );
+
+  app.get<GroupRoute>(
+    '/groups/:group',
+    {
+      schema: {
+        operationId: 'describeGroup',
+        summary: 'A group with its members and offsets',
+        params: groupParams,
+        querystring: groupQuery,
+        response: { 200: { description: 'The group', ...groupDetails }, ...failures },
+      },
+    },
+    async (request): Promise<FromSchema<typeof groupDetails>> => {
+      const { cluster } = context.clientOf(request);
+      const found = await findGroup(cluster, nameOf(request));
+      const { groupId: group, type, state, epoch, assignor, coordinator, members } = found;
+      const lags = await lagsOf(cluster, found);
+      return {
+        group,
+        type,
+        state,
+        epoch,
+        assignor,
+        coordinator,
+        members: members.map(({ memberId: member, ...rest }) => ({ member, ...rest })),
+        offsets: lags.map(({ topic, partition, offset, end: latest, lag, member }) => ({
+          topic,
+          partition,
+          offset,
+          latest,
+          lag,
+          member: member?.memberId ?? null,
+        })),
+      };
+    },
+  );
+
+  app.post<GroupRoute & { Body: FromSchema<typeof offsetReset> }>(
+    '/groups/:group/offsets',
+    {
+      schema: {
+        operationId: 'resetOffsets',
+        summary: 'Move the offsets of a group without members',
+        params: groupParams,
+        querystring: groupQuery,
+        body: offsetReset,
+        response: { 200: { description: 'The offsets before and after', ...movedOffsets }, ...failures },
+      },
+    },
+    async (request): Promise<FromSchema<typeof movedOffsets>> => {
+      const { to, topic, partition, preview = false } = request.body;
+      if (partition !== undefined && topic === undefined) {
+        throw new KafkaError('INVALID_REQUEST', `partition ${partition} needs a topic`);
+      }
+      const { cluster } = context.clientOf(request);
+      const group = nameOf(request);
+      const scope = { topics: topic === undefined ? [] : [topic], partition };
+      const offsets = await planReset(cluster, group, specOf(String(to), context.clock.now()), scope);
+      if (!preview) await moveOffsets(cluster, group, offsets);
+      return { offsets, changed: !preview };
+    },
+  );
+
+  app.delete<GroupRoute>(
+    '/groups/:group',
+    {
+      schema: {
+        operationId: 'deleteGroup',
+        summary: 'Delete a group without members, and its offsets',
+        params: groupParams,
+        querystring: groupQuery,
+        response: { 204: { description: 'The group was deleted', type: 'null' }, ...failures },
+      },
+    },
+    async (request, reply) => {
+      await deleteGroup(context.clientOf(request).cluster, nameOf(request));
+      reply.status(204);
+    },
+  );
+}
+
+function nameOf({ params, query }: { params: GroupRoute['Params']; query: GroupRoute['Querystring'] }): string {
+  return query.group ?? params.group;
+}
+
+function specOf(text: string, nowMs: number): OffsetSpec {
+  const spec = parseOffsetSpec(text, nowMs);
+  if (spec !== undefined) return spec;
+  throw new KafkaError('INVALID_REQUEST', `to is ${JSON.stringify(text.slice(0, 100))}: ${OFFSET_SPECS}`);
+}

@@ -1,0 +1,50 @@
+import type { FastifyInstance } from 'fastify';
+import type { Broker } from '../../../broker/node/broker.ts';
+import { checkMayDescribeCluster } from '../cluster-access.ts';
+import type { HttpContext } from '../context.ts';
+import { withExporterNames } from '../observability/exporter-names.ts';
+import { exposition } from '../observability/exposition.ts';
+import type { HttpMetrics } from '../observability/http-metrics.ts';
+import { processMetrics } from '../observability/process-metrics.ts';
+import { failures } from '../open-api/schemas.ts';
+
+/** Of Prometheus' text format. */
+const CONTENT_TYPE = 'text/plain; version=0.0.4; charset=utf-8';
+
+export interface MetricsRouteOptions {
+  readonly broker: Pick<Broker, 'metrics' | 'authorizer' | 'audit'>;
+  readonly http: HttpMetrics;
+}
+
+/** Requires the permission to describe the cluster. Simultaneous scrapes share one result. */
+export function metricsRoutes(app: FastifyInstance, context: HttpContext, { broker, http }: MetricsRouteOptions): void {
+  let underWay: Promise<Buffer> | undefined;
+  const slices = context.scheduler.slices();
+  app.get(
+    '/metrics',
+    {
+      schema: {
+        operationId: 'metrics',
+        summary: 'Metrics for Prometheus',
+        description: 'Needs DESCRIBE on the cluster if ACLs are enforced.',
+        response: {
+          200: { description: 'Text format 0.0.4', content: { 'text/plain': { schema: { type: 'string' } } } },
+          ...failures,
+        },
+      },
+      serializerCompiler: () => (answer) => (typeof answer === 'string' ? answer : JSON.stringify(answer)),
+    },
+    async (request, reply) => {
+      checkMayDescribeCluster(request, context, broker);
+      underWay ??= all().finally(() => {
+        underWay = undefined;
+      });
+      return reply.type(CONTENT_TYPE).send(await underWay);
+    },
+  );
+
+  async function all(): Promise<Buffer> {
+    const families = [...(await broker.metrics()), ...(await processMetrics(http.process)), ...http.families()];
+    return exposition(withExporterNames(families), slices);
+  }
+}

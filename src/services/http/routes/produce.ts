@@ -1,0 +1,114 @@
+import type { FastifyInstance } from 'fastify';
+import { KafkaError } from '../../../../protocol/errors.ts';
+import type { ProduceOutcome } from '../../../client/delivery.ts';
+import type { LocalClient } from '../../../client/local/local-client.ts';
+import type { Message } from '../../../client/messages.ts';
+import type { HttpContext } from '../context.ts';
+import type { KeptAnswer, Outcome } from '../idempotence.ts';
+import { type JsonRecord, MANY_RECORDS, toJsonOutcome, toMessage, toMessages } from '../messages.ts';
+import type { FromSchema } from '../open-api/from-schema.ts';
+import { failures, record, schemaChoice, topicName, writtenOffsets } from '../open-api/schemas.ts';
+import { Producers, type UnfinishedProduce } from '../producers.ts';
+import { encoded } from '../schema-messages.ts';
+import { answerOnce, type IdempotencyHeaders, idempotencyHeaders, send } from './once.ts';
+
+type ProduceBody = FromSchema<ReturnType<typeof bodySchema>>;
+
+const SINGLE_FIELDS = ['key', 'value', 'headers', 'partition', 'timestamp'] as const;
+
+export function produceRoutes(app: FastifyInstance, context: HttpContext): void {
+  const producers = new Producers();
+  app.post<{ Body: ProduceBody; Headers: IdempotencyHeaders }>(
+    '/produce',
+    {
+      schema: {
+        operationId: 'produce',
+        summary: 'Append records to a topic',
+        description:
+          'One record, or several as `records`. The answer has one entry for each record, in the same order: 200 ' +
+          'if all were written, 207 if some were (the others have an error), and a problem if none was.',
+        body: bodySchema(context.config.httpProduceMaxRecords),
+        headers: idempotencyHeaders,
+        response: {
+          200: { description: 'All records are written', ...writtenOffsets },
+          207: { description: 'Some records are written', ...writtenOffsets },
+          ...failures,
+        },
+      },
+    },
+    async (request, reply) => {
+      const { body } = request;
+      const { 'idempotency-key': key } = request.headers;
+      if ((body.records?.length ?? 0) > MANY_RECORDS) context.checkMayWrite(request, body.topic);
+      const messagesFor = async (client: LocalClient) =>
+        encoded(await messagesOf(body, context), body, client, request, context);
+      if (key === undefined) {
+        const client = context.clientOf(request);
+        const messages = await messagesFor(client);
+        return send(reply, answerOf(await client.produce(body.topic, messages)));
+      }
+      return answerOnce(context, request, reply, key, (client, unfinished) =>
+        writeOnce(client, body.topic, messagesFor, producers, unfinished),
+      );
+    },
+  );
+}
+
+function bodySchema(maxItems: number) {
+  return {
+    type: 'object',
+    properties: {
+      topic: topicName,
+      ...record.properties,
+      records: { type: 'array', minItems: 1, maxItems, items: record },
+      keySchema: schemaChoice,
+      valueSchema: schemaChoice,
+    },
+    required: ['topic'],
+    additionalProperties: false,
+    examples: [{ topic: 'greetings', key: 'en', value: 'Hello' }],
+  } as const;
+}
+
+function refuseBoth(single: JsonRecord): void {
+  const both = SINGLE_FIELDS.find((field) => single[field] !== undefined);
+  if (both !== undefined) {
+    throw new KafkaError('INVALID_REQUEST', `${both} cannot be used beside records; put it into each record`);
+  }
+}
+
+function messagesOf(
+  { topic, records, ...single }: ProduceBody,
+  { scheduler }: HttpContext,
+): Message[] | Promise<Message[]> {
+  if (records !== undefined) refuseBoth(single);
+  return records === undefined ? [toMessage(single)] : toMessages(records, scheduler);
+}
+
+/** The first error if no record was written. */
+function answerOf(outcomes: readonly ProduceOutcome[]): KeptAnswer | KafkaError {
+  const failures = outcomes.flatMap(({ error }) => error ?? []);
+  if (failures.length === outcomes.length) return failures[0]!;
+  return { status: failures.length === 0 ? 200 : 207, text: JSON.stringify({ offsets: outcomes.map(toJsonOutcome) }) };
+}
+
+/**
+ * A repeat sends records with an unknown result again, with the same producer, so that the log recognises duplicates.
+ */
+async function writeOnce(
+  client: LocalClient,
+  topic: string,
+  messagesFor: (client: LocalClient) => Promise<readonly Message[]>,
+  producers: Producers,
+  unfinished: UnfinishedProduce | undefined,
+): Promise<Outcome<UnfinishedProduce>> {
+  const { delivery, lent } = unfinished ?? {
+    delivery: await client.prepare(topic, await messagesFor(client)),
+    lent: await producers.lend(client),
+  };
+  const outcomes = await client.deliver(delivery, lent.producer);
+  // The log has lost the producer's state, for instance after an unclean election, and would refuse it for ever.
+  const isOutOfStep = outcomes.some(({ error }) => error?.error === 'OUT_OF_ORDER_SEQUENCE_NUMBER');
+  if (!delivery.isUnsettled && !isOutOfStep) lent.giveBack();
+  return { answer: answerOf(outcomes), unfinished: delivery.isUnsettled ? { delivery, lent } : undefined };
+}

@@ -1,0 +1,189 @@
+/**
+ * Streams a topic as server-sent events. An event's id is the position after it (`offset-vector.ts`). A browser that
+ * reconnects with `Last-Event-ID` continues without loss or repetition.
+ */
+import { once } from 'node:events';
+import type { ServerResponse } from 'node:http';
+import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import { KafkaError } from '../../../../protocol/errors.ts';
+import type { ConsumedMessage } from '../../../client/messages.ts';
+import type { HttpContext } from '../context.ts';
+import { converted, messageText } from '../message-texts.ts';
+import { formatOffsets } from '../offset-vector.ts';
+import type { FromSchema } from '../open-api/from-schema.ts';
+import { decode, failures, isolation, partitionList, startOffset, valueFormat } from '../open-api/schemas.ts';
+import { topicParams } from '../open-api/topics.ts';
+import { problemOf } from '../problem.ts';
+import { decoding } from '../schema-messages.ts';
+import { loginEnded } from '../server/authentication.ts';
+import { lifeOf } from '../server/lifecycle.ts';
+import { turnOf } from '../server/pipelined.ts';
+import { mapInSlices } from '../sliced-json.ts';
+import { TopicReader } from '../topic-reader.ts';
+
+const querystring = {
+  type: 'object',
+  properties: {
+    offset: { ...startOffset, default: 'latest' },
+    partition: partitionList,
+    key: { type: 'string', description: 'Only messages with this key' },
+    format: valueFormat,
+    decode,
+    isolation,
+  },
+  additionalProperties: false,
+} as const;
+interface StreamRoute {
+  Params: FromSchema<typeof topicParams>;
+  Querystring: FromSchema<typeof querystring>;
+  Headers: { 'last-event-id'?: string };
+}
+
+/** Only an EventSource accepts exactly this type. */
+const EVENT_STREAM = 'text/event-stream';
+/** Event ids contain every partition and return in a header, whose size is limited. */
+const MAX_PARTITIONS = 512;
+const MAX_MESSAGES_A_READ = 1000;
+/** Ids can be much larger than messages, so text is written in pieces of this size. */
+const PIECE_CHARS = 65_536;
+/** When a browser should reconnect after a limit was reached. Each gets a slightly later time than the previous one. */
+const RETRY_MS = 1000;
+const RETRY_STEP_MS = 125;
+const RETRY_STEPS = 32;
+
+export function streamRoutes(app: FastifyInstance, context: HttpContext): void {
+  const { config, clock, stopping } = context;
+
+  /**
+   * An EventSource gives up at any status but 200 and reconnects when a stream ends. So a refused one gets a stream
+   * that says when to reconnect, and ends.
+   */
+  function comeAgain(failure: Error, { headers }: FastifyRequest, reply: FastifyReply): FastifyReply {
+    const { status, detail } = problemOf(failure);
+    if (headers.accept !== EVENT_STREAM || (status !== 503 && status !== 429)) return reply.send(failure);
+    const retryMs = RETRY_MS + (context.nextTurn() % RETRY_STEPS) * RETRY_STEP_MS;
+    return reply.type(EVENT_STREAM).send(`retry: ${retryMs}\n: ${detail}\n\n`);
+  }
+
+  app.get<StreamRoute>(
+    '/topics/:name/stream',
+    {
+      schema: {
+        operationId: 'streamTopic',
+        summary: 'The messages of a topic as server-sent events',
+        description:
+          'Each event’s data is a message, its id the next offsets. Last-Event-ID continues after that event. Without messages, ' +
+          'a comment is sent every `http.stream.heartbeat.ms`. If the stream fails, it sends an event named error with a problem, and ends.',
+        params: topicParams,
+        querystring,
+        response: {
+          200: { description: 'The events', content: { 'text/event-stream': { schema: { type: 'string' } } } },
+          ...failures,
+        },
+      },
+      errorHandler: comeAgain,
+    },
+    async (request, reply) => {
+      // A connection reads for one stream at a time. The number of connections therefore limits the streams.
+      await turnOf(reply.raw);
+      const { offset, key, format } = request.query;
+      const login = context.loginOf(request);
+      const from = request.headers['last-event-id'] || offset;
+      const ports = { client: context.clientOf(request), clock };
+      const reader = await TopicReader.open(ports, request.params.name, from, request.query);
+      const source = request.query.decode ? decoding(reader, request, context) : reader;
+      const life = lifeOf(reply.raw, stopping);
+      const read = async (maxWaitMs: number): Promise<ConsumedMessage[]> => {
+        const messages = await source.read({
+          maxMessages: MAX_MESSAGES_A_READ,
+          maxBytes: config.httpStreamBufferBytes,
+          maxWaitMs,
+          turn: context.nextTurn(),
+          signal: life,
+        });
+        if (!login.holds()) throw loginEnded();
+        refuseTooMany(reader);
+        return messages;
+      };
+      const events = new Events(reader.offsets);
+      const wantedKey = key === undefined ? undefined : Buffer.from(key);
+      const textOf = (message: ConsumedMessage) =>
+        wantedKey === undefined || message.key?.equals(wantedKey)
+          ? converted(messageText, { message, format }, context.executor)
+          : null;
+      refuseTooMany(reader);
+      // Errors before the first event are answered as a problem.
+      let messages = await read(0);
+
+      reply.hijack();
+      context.open.streams++;
+      // A stream may last, and is limited by its connection instead.
+      context.admitted(request).release();
+      reply.raw.writeHead(200, {
+        'content-type': `${EVENT_STREAM}; charset=utf-8`,
+        'cache-control': 'no-cache, no-transform',
+        'x-accel-buffering': 'no',
+        connection: 'close',
+      });
+      try {
+        for (;;) {
+          const texts = await mapInSlices(messages, textOf, context.scheduler);
+          for (const piece of events.next(messages, texts, reader.offsets)) await write(reply.raw, piece, life);
+          messages = await read(config.httpStreamHeartbeatMs);
+        }
+      } catch (failure) {
+        if (!life.aborted) reply.raw.write(`event: error\ndata: ${JSON.stringify(problemOf(failure))}\n\n`);
+      } finally {
+        reply.raw.end();
+        context.open.streams--;
+      }
+    },
+  );
+}
+
+function refuseTooMany({ topic, offsets }: TopicReader): void {
+  if (offsets.size <= MAX_PARTITIONS) return;
+  throw new KafkaError('INVALID_REQUEST', `${topic} has ${offsets.size} partitions; choose up to ${MAX_PARTITIONS}`);
+}
+
+/** Formats messages as events, each with the position after it. */
+class Events {
+  readonly #position: Map<number, number>;
+
+  constructor(offsets: ReadonlyMap<number, number>) {
+    this.#position = new Map(offsets);
+  }
+
+  /**
+   * Yields text in pieces. The last id is the reader's position, which also moves past messages that were left out.
+   * @param texts the JSON of each message; null leaves it out
+   */
+  *next(
+    messages: readonly ConsumedMessage[],
+    texts: readonly (string | null)[],
+    offsets: ReadonlyMap<number, number>,
+  ): Generator<string> {
+    let text = '';
+    let isEmpty = true;
+    for (const [at, message] of messages.entries()) {
+      this.#position.set(message.partition, message.offset + 1);
+      const data = texts[at];
+      if (data === null) continue;
+      text += `id: ${formatOffsets(this.#position)}\ndata: ${data}\n\n`;
+      isEmpty = false;
+      if (text.length < PIECE_CHARS) continue;
+      yield text;
+      text = '';
+    }
+    for (const [partition, offset] of offsets) this.#position.set(partition, offset);
+    // The browser ignores an event without data but stores its id.
+    if (isEmpty) yield `: nothing new\nid: ${formatOffsets(this.#position)}\n\n`;
+    else if (text !== '') yield text;
+  }
+}
+
+/** Resolves when the client is ready for more. Rejects when it has disconnected. */
+async function write(response: ServerResponse, text: string, gone: AbortSignal): Promise<void> {
+  gone.throwIfAborted();
+  if (!response.write(text)) await once(response, 'drain', { signal: gone });
+}

@@ -1,0 +1,137 @@
+/** Lets tests in other processes control their broker. Only `samsa start --test` serves these routes. */
+import type { FastifyInstance } from 'fastify';
+import { KafkaError } from '../../../../protocol/errors.ts';
+import { failures } from '../open-api/schemas.ts';
+import type { InjectedFault, TestControls } from '../test-controls.ts';
+
+const faultSchema = {
+  type: 'object',
+  properties: {
+    id: { type: 'integer' },
+    fired: { type: 'integer', description: 'How often it struck' },
+    fault: { type: 'object', description: 'As it was given' },
+  },
+  required: ['id', 'fired', 'fault'],
+} as const;
+const params = { type: 'object', properties: { id: { type: 'integer' } }, required: ['id'] } as const;
+const done = { description: 'It is done', type: 'null' } as const;
+
+export function testRoutes(app: FastifyInstance, tests: TestControls): void {
+  const injected = new Map<number, { readonly fault: object; readonly active: InjectedFault }>();
+  let lastId = 0;
+
+  const shown = (id: number) => {
+    const { fault, active } = faultOf(id);
+    return { id, fired: active.fired, fault };
+  };
+  const faultOf = (id: number) => {
+    const found = injected.get(id);
+    if (found !== undefined) return found;
+    throw new KafkaError('RESOURCE_NOT_FOUND', `there is no fault ${id}; a reset removes all`);
+  };
+
+  app.post(
+    '/test/reset',
+    { schema: { operationId: 'reset', summary: 'Make the broker as new', response: { 204: done, ...failures } } },
+    async (_request, reply) => {
+      await tests.reset();
+      injected.clear();
+      reply.status(204);
+    },
+  );
+  app.post<{ Body: { readonly advanceMs: number } }>(
+    '/test/clock',
+    {
+      schema: {
+        operationId: 'advanceClock',
+        summary: 'Move the broker’s time ahead',
+        description: 'What falls due on the way happens before the answer: retention, session time-outs, delays.',
+        body: {
+          type: 'object',
+          properties: { advanceMs: { type: 'integer', minimum: 0 } },
+          required: ['advanceMs'],
+          additionalProperties: false,
+          examples: [{ advanceMs: 3_600_000 }],
+        },
+        response: {
+          200: {
+            description: 'The broker’s time now, in milliseconds since the epoch',
+            type: 'object',
+            properties: { now: { type: 'integer' } },
+            required: ['now'],
+          },
+          ...failures,
+        },
+      },
+    },
+    async (request) => {
+      await tests.clock.advance(request.body.advanceMs);
+      return { now: tests.clock.now() };
+    },
+  );
+  app.post<{ Body: Readonly<Record<string, unknown>> }>(
+    '/test/faults',
+    {
+      schema: {
+        operationId: 'injectFault',
+        summary: 'Break what the fault names',
+        description: 'The fields of `broker.faults.inject` (docs/testing.md).',
+        body: { type: 'object', examples: [{ api: 'Produce', error: 'NOT_LEADER_OR_FOLLOWER', count: 1 }] },
+        response: { 201: { description: 'It strikes from now on', ...faultSchema }, ...failures },
+      },
+    },
+    async (request, reply) => {
+      const id = lastId + 1;
+      injected.set(id, { fault: request.body, active: inject(tests, request.body) });
+      lastId = id;
+      reply.status(201).header('location', `/test/faults/${id}`);
+      return shown(id);
+    },
+  );
+  app.delete(
+    '/test/faults',
+    { schema: { operationId: 'clearFaults', summary: 'End all faults', response: { 204: done, ...failures } } },
+    async (_request, reply) => {
+      tests.clearFaults();
+      injected.clear();
+      reply.status(204);
+    },
+  );
+  app.get<{ Params: { id: number } }>(
+    '/test/faults/:id',
+    {
+      schema: {
+        operationId: 'describeFault',
+        summary: 'How often a fault struck',
+        params,
+        response: { 200: { description: 'The fault', ...faultSchema }, ...failures },
+      },
+    },
+    async (request) => shown(request.params.id),
+  );
+  app.delete<{ Params: { id: number } }>(
+    '/test/faults/:id',
+    {
+      schema: {
+        operationId: 'removeFault',
+        summary: 'End a fault: what it holds goes on',
+        params,
+        response: { 204: done, ...failures },
+      },
+    },
+    async (request, reply) => {
+      faultOf(request.params.id).active.remove();
+      injected.delete(request.params.id);
+      reply.status(204);
+    },
+  );
+}
+
+function inject(tests: TestControls, fault: object): InjectedFault {
+  try {
+    return tests.inject(fault);
+  } catch (cause) {
+    if (cause instanceof TypeError) throw new KafkaError('INVALID_REQUEST', cause.message, { cause });
+    throw cause;
+  }
+}

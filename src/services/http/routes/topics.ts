@@ -1,0 +1,167 @@
+import type { FastifyInstance } from 'fastify';
+import { ErrorCode, KafkaError } from '../../../../protocol/errors.ts';
+import { topicTiers } from '../../../admin/tiers.ts';
+import { refuseUnknownTopicConfigs } from '../../../broker/config/topic-config.ts';
+import { unitOf, withoutUnit } from '../../../broker/config/units.ts';
+import type { TopicMetadata } from '../../../client/cluster.ts';
+import { ConfigResourceType, describeConfigs } from '../../../client/configs.ts';
+import { errorOf, throwIfFailed } from '../../../client/errors.ts';
+import type { LocalClient } from '../../../client/local/local-client.ts';
+import { EARLIEST, LATEST } from '../../../client/offsets.ts';
+import type { HttpContext } from '../context.ts';
+import type { FromSchema } from '../open-api/from-schema.ts';
+import { failures } from '../open-api/schemas.ts';
+import { newTopic, topicDetails, topicList, topicParams, topicSummary } from '../open-api/topics.ts';
+import { topicSizes } from '../topic-sizes.ts';
+
+/** Kafka's `TOPIC_CONFIG` of `ConfigEntry.ConfigSource`: set for the topic itself. */
+const SET_FOR_TOPIC = 1;
+
+type Topic = FromSchema<typeof topicSummary>;
+type TopicRoute = { Params: FromSchema<typeof topicParams> };
+
+export function topicRoutes(app: FastifyInstance, context: HttpContext): void {
+  app.get<{ Querystring: { readonly sizes: boolean } }>(
+    '/topics',
+    {
+      schema: {
+        operationId: 'listTopics',
+        summary: 'The topics',
+        querystring: {
+          type: 'object',
+          properties: {
+            sizes: { type: 'boolean', default: false, description: 'Whether to add the sizes of each topic' },
+          },
+          additionalProperties: false,
+        },
+        response: { 200: { description: 'By name', ...topicList }, ...failures },
+      },
+    },
+    async (request): Promise<FromSchema<typeof topicList>> => {
+      const { cluster } = context.clientOf(request);
+      const { topics } = await cluster.metadata(null);
+      const there = topics.filter(({ errorCode }) => errorCode === ErrorCode.NONE);
+      const sizes = request.query.sizes ? await topicSizes(cluster, there) : [];
+      const listed = there.map((topic, at) => ({ ...summary(topic, context), ...sizes[at] }));
+      return { topics: listed.sort((a, b) => (a.name < b.name ? -1 : 1)) };
+    },
+  );
+
+  app.post<{ Body: FromSchema<typeof newTopic> }>(
+    '/topics',
+    {
+      schema: {
+        operationId: 'createTopic',
+        summary: 'Make a topic',
+        body: newTopic,
+        response: { 201: { description: 'The topic was created and can be used', ...topicSummary }, ...failures },
+      },
+    },
+    async (request, reply) => {
+      const { name, partitions, replicationFactor, configs = {} } = request.body;
+      refuseUnknownTopicConfigs(configs);
+      const client = context.clientOf(request);
+      const [created] = await client.createTopics([
+        {
+          name,
+          ...(partitions === undefined ? {} : { numPartitions: partitions }),
+          ...(replicationFactor === undefined ? {} : { replicationFactor }),
+          configs: Object.fromEntries(
+            Object.entries(configs).map(([key, value]) => [key, withoutUnit(String(value), unitOf(key))]),
+          ),
+        },
+      ]);
+      throwIfFailed(created!, `Creating ${name}`);
+      reply.status(201).header('location', `/topics/${name}`);
+      return summary(await topicNamed(client, name), context);
+    },
+  );
+
+  app.get<TopicRoute>(
+    '/topics/:name',
+    {
+      schema: {
+        operationId: 'describeTopic',
+        summary: 'A topic with its partitions, offsets and configs',
+        params: topicParams,
+        response: { 200: { description: 'The topic', ...topicDetails }, ...failures },
+      },
+    },
+    async (request) => describe(context.clientOf(request), request.params.name, context),
+  );
+
+  app.delete<TopicRoute>(
+    '/topics/:name',
+    {
+      schema: {
+        operationId: 'deleteTopic',
+        summary: 'Delete a topic and its messages',
+        params: topicParams,
+        response: { 204: { description: 'The topic was deleted', type: 'null' }, ...failures },
+      },
+    },
+    async (request, reply) => {
+      const { name } = request.params;
+      context.systemTopics.refuse(name, 'deleting it');
+      const [deleted] = await context.clientOf(request).deleteTopics([name]);
+      const error = errorOf(deleted!, `Deleting ${name}`);
+      if (error !== null) throw error;
+      reply.status(204);
+    },
+  );
+}
+
+function topicNamed(client: LocalClient, name: string): Promise<TopicMetadata> {
+  return client.topicMetadata(name, { allowAutoTopicCreation: false });
+}
+
+function summary({ name, topicId, partitions }: TopicMetadata, { systemTopics }: HttpContext): Topic {
+  return {
+    name: name ?? '',
+    topicId,
+    internal: systemTopics.has(name ?? ''),
+    partitions: partitions.length,
+    replicationFactor: partitions[0]?.replicaNodes.length ?? 0,
+    offline: partitions.filter(({ leaderId }) => leaderId < 0).length,
+    underReplicated: partitions.filter((each) => each.leaderId >= 0 && each.isrNodes.length < each.replicaNodes.length)
+      .length,
+  };
+}
+
+async function describe(
+  client: LocalClient,
+  name: string,
+  context: HttpContext,
+): Promise<FromSchema<typeof topicDetails>> {
+  const topic = await topicNamed(client, name);
+  const { partitions } = topic;
+  const indexes = partitions.flatMap(({ partitionIndex, leaderId }) => (leaderId < 0 ? [] : [partitionIndex]));
+  const [earliest, latest, configs] = await Promise.all([
+    client.listOffsets(name, indexes, EARLIEST),
+    client.listOffsets(name, indexes, LATEST),
+    configsOf(client, name),
+  ]);
+  const tiers = await topicTiers(client.cluster, topic, configs ?? []);
+  const own = configs?.filter(({ configSource }) => configSource === SET_FOR_TOPIC);
+  return {
+    ...summary(topic, context),
+    partitions: partitions.map(({ partitionIndex, leaderId, replicaNodes, isrNodes }) => ({
+      partition: partitionIndex,
+      leader: leaderId,
+      replicas: replicaNodes,
+      inSyncReplicas: isrNodes,
+      earliest: earliest.get(partitionIndex) ?? null,
+      latest: latest.get(partitionIndex) ?? null,
+    })),
+    configs: own === undefined ? null : Object.fromEntries(own.map(({ name: key, value }) => [key, value])),
+    ...(tiers === undefined ? {} : { tiers }),
+  };
+}
+
+/** Null if the user may not see them. */
+function configsOf(client: LocalClient, name: string) {
+  return describeConfigs(client.cluster, { type: ConfigResourceType.TOPIC, name }).catch((failure) => {
+    if (failure instanceof KafkaError && failure.error === 'TOPIC_AUTHORIZATION_FAILED') return null;
+    throw failure;
+  });
+}

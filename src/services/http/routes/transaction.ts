@@ -1,0 +1,163 @@
+import type { FastifyInstance } from 'fastify';
+import { KafkaError } from '../../../../protocol/errors.ts';
+import type { ProduceOutcome } from '../../../client/delivery.ts';
+import type { OffsetToCommit } from '../../../client/groups/committed-offsets.ts';
+import type { LocalClient } from '../../../client/local/local-client.ts';
+import type { Message } from '../../../client/messages.ts';
+import type { Transaction } from '../../../client/transactions/transaction.ts';
+import { UnknownCommitError } from '../../../client/transactions/transactional-producer.ts';
+import { Transactions } from '../../../client/transactions/transactions.ts';
+import type { HttpContext } from '../context.ts';
+import { parseMember } from '../group-member-name.ts';
+import type { KeptAnswer } from '../idempotence.ts';
+import { toJsonOutcome, toMessages } from '../messages.ts';
+import { parseOffsets } from '../offset-vector.ts';
+import type { FromSchema } from '../open-api/from-schema.ts';
+import { failures, groupId, offset, partition, record, topicName, writtenOffsets } from '../open-api/schemas.ts';
+import { problemOf } from '../problem.ts';
+import { answerOnce, type IdempotencyHeaders, idempotencyHeaders, send } from './once.ts';
+
+type TransactionBody = FromSchema<ReturnType<typeof bodySchema>>;
+/** What a group has read of a topic: the `next` of `/consume` with the names of both. */
+type Consumed = NonNullable<TransactionBody['consumed']>[number];
+
+export function transactionRoutes(app: FastifyInstance, context: HttpContext): void {
+  const { nodeId, httpProduceMaxRecords: maxItems } = context.config;
+  const newTransactions = () => new Transactions(`samsa-http-${nodeId}`);
+  let transactions = newTransactions();
+  context.onReset(async () => {
+    transactions = newTransactions();
+  });
+  app.post<{ Body: TransactionBody; Headers: IdempotencyHeaders }>(
+    '/transaction',
+    {
+      schema: {
+        operationId: 'transaction',
+        summary: 'Append records to several topics, all or none',
+        description:
+          'Also commits what a group has consumed, if `consumed` says so. The answer has the offset of each record, in the same ' +
+          'order. If anything fails, the answer is a problem, and consumers see none of the records.',
+        body: bodySchema(maxItems),
+        headers: idempotencyHeaders,
+        response: { 200: { description: 'The transaction is committed', ...writtenOffsets }, ...failures },
+      },
+    },
+    async (request, reply) => {
+      const { records, consumed = [] } = request.body;
+      const offsets = consumed.map(toOffsets);
+      const members = consumed.map(({ member }) => (member === undefined ? undefined : parseMember(member)));
+      const commit = async (client: LocalClient): Promise<KeptAnswer> => {
+        const messages = await toMessages(records, context.scheduler);
+        await refuseMissingTopics(client, records);
+        return transactions.run(client.cluster, async (transaction) => {
+          const outcomes = await sendAll(transaction, records, messages);
+          for (const [i, { group }] of consumed.entries()) {
+            await transaction.commitOffsets(group, offsets[i]!, members[i]);
+          }
+          return { status: 200, text: JSON.stringify({ offsets: outcomes.map(toJsonOutcome) }) };
+        });
+      };
+      const { 'idempotency-key': key } = request.headers;
+      // Continues when the client disconnects. Otherwise the transaction would stay open until its time-out.
+      if (key === undefined) return send(reply, await context.outliving(request, commit));
+      return answerOnce(context, request, reply, key, async (client) => ({
+        answer: await commit(client).catch(keptFailure),
+      }));
+    },
+  );
+}
+
+function bodySchema(maxItems: number) {
+  return {
+    type: 'object',
+    properties: {
+      records: {
+        type: 'array',
+        maxItems,
+        items: {
+          ...record,
+          properties: { topic: topicName, ...record.properties },
+          required: ['topic'],
+        },
+      },
+      consumed: {
+        type: 'array',
+        maxItems,
+        description: 'The next offsets that groups read: `next` of `/consume`, with `group` and `topic`',
+        items: {
+          type: 'object',
+          properties: {
+            group: groupId,
+            topic: topicName,
+            partition,
+            offset: {
+              description: 'The offset in `partition`, or partition:offset,…',
+              anyOf: [offset, { type: 'string' }],
+            },
+            member: {
+              description:
+                'From the last `assigned` of a WebSocket with this group. If another member has the partitions now, the transaction fails',
+              type: 'string',
+            },
+          },
+          required: ['group', 'topic', 'offset'],
+          additionalProperties: false,
+        },
+      },
+    },
+    required: ['records'],
+    additionalProperties: false,
+    examples: [
+      {
+        records: [
+          { topic: 'bills', key: 'anna', value: '12 EUR' },
+          { topic: 'audit', value: 'billed anna' },
+        ],
+        consumed: [{ group: 'billing', topic: 'orders', partition: 0, offset: 1 }],
+      },
+    ],
+  } as const;
+}
+
+/** The transaction itself would wait for a missing topic until its timeout. It retries or reports all other errors. */
+async function refuseMissingTopics(client: LocalClient, records: readonly { readonly topic: string }[]): Promise<void> {
+  try {
+    for (const topic of new Set(records.map((record) => record.topic))) await client.topicMetadata(topic);
+  } catch (failure) {
+    if (!(failure instanceof KafkaError) || failure.error === 'UNKNOWN_TOPIC_OR_PARTITION') throw failure;
+  }
+}
+
+/** Sends the records of each topic together, and returns the results in the order of the records. */
+async function sendAll(
+  transaction: Transaction,
+  records: readonly { readonly topic: string }[],
+  messages: readonly Message[],
+): Promise<ProduceOutcome[]> {
+  const outcomes: ProduceOutcome[] = [];
+  for (const topic of new Set(records.map((record) => record.topic))) {
+    const places = records.flatMap((record, place) => (record.topic === topic ? [place] : []));
+    const sent = await transaction.send(
+      topic,
+      places.map((place) => messages[place]!),
+    );
+    for (const [i, place] of places.entries()) outcomes[place] = sent[i]!;
+  }
+  return outcomes;
+}
+
+function toOffsets({ topic, partition, offset }: Consumed): OffsetToCommit[] {
+  if (typeof offset === 'string' && partition === undefined) {
+    return [...parseOffsets(offset)].map(([each, next]) => ({ topic, partition: each, offset: next }));
+  }
+  if (typeof offset === 'number' && partition !== undefined) return [{ topic, partition, offset }];
+  const why = 'consumed needs either partition and a number as offset, or an offset of the form partition:offset,…';
+  throw new KafkaError('INVALID_REQUEST', why);
+}
+
+/** A repeat must not write the records again if they may be committed. After all other failures it is a new try. */
+function keptFailure(failure: unknown): KeptAnswer {
+  if (!(failure instanceof UnknownCommitError)) throw failure;
+  const problem = problemOf(failure);
+  return { status: problem.status, text: JSON.stringify(problem) };
+}

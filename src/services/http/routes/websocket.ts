@@ -1,0 +1,99 @@
+/** Produces and consumes over WebSockets. */
+import websocket from '@fastify/websocket';
+import type { FastifyInstance } from 'fastify';
+import type { WebSocket } from 'ws';
+import type { HttpContext } from '../context.ts';
+import type { ValueFormat } from '../json-values.ts';
+import type { FromSchema } from '../open-api/from-schema.ts';
+import { topicParams } from '../open-api/topics.ts';
+import { lifeOf } from '../server/lifecycle.ts';
+import { webSocketUpgrades } from '../server/other-upgrades.ts';
+import { TopicReader } from '../topic-reader.ts';
+import { binaryWire } from '../websocket/binary.ts';
+import { WebSocketConsumer } from '../websocket/consumer.ts';
+import { jsonWire } from '../websocket/json.ts';
+import { type ConsumerQuery, consumerQuery, serveMember } from '../websocket/member.ts';
+import { serveProducer } from '../websocket/producer.ts';
+import { watch } from '../websocket/watch.ts';
+import { endWith, type Wire } from '../websocket/wire.ts';
+
+type TopicRoute = { Params: FromSchema<typeof topicParams> };
+
+/** The sub-protocols. JSON is the default. */
+const BINARY = 'samsa.binary.v1';
+const JSON_TEXT = 'samsa.json.v1';
+/** Missing in the package's types: how long a client may take to confirm a close, in milliseconds. */
+const UNTYPED_OPTIONS = { closeTimeout: 2000 };
+
+/** Call it before the routes are registered. */
+export async function acceptWebSockets(app: FastifyInstance, { config }: HttpContext): Promise<void> {
+  await app.register(websocket, {
+    options: {
+      server: webSocketUpgrades(app.server),
+      maxPayload: config.httpRequestMaxBytes,
+      perMessageDeflate: false,
+      ...UNTYPED_OPTIONS,
+      handleProtocols: (offered) => [BINARY, JSON_TEXT].find((each) => offered.has(each)) ?? false,
+    },
+  });
+}
+
+function wireOf({ protocol }: WebSocket, format: ValueFormat = 'text'): Wire {
+  return protocol === BINARY ? binaryWire : jsonWire(format);
+}
+
+export function webSocketRoutes(app: FastifyInstance, context: HttpContext): void {
+  const { clock, config, origins, stopping } = context;
+  app.get<TopicRoute>(
+    '/topics/:name/produce/ws',
+    { websocket: true, preValidation: origins.refuseWebSockets, schema: { params: topicParams } },
+    (socket, request) => {
+      const share = context.admitted(request);
+      watch({ socket, connection: request.socket, login: context.loginOf(request), share, context });
+      serveProducer({
+        socket,
+        share,
+        scheduler: context.scheduler,
+        wire: wireOf(socket),
+        client: context.clientOf(request),
+        topic: request.params.name,
+        maxBytes: config.httpRequestMaxBytes,
+      });
+    },
+  );
+
+  app.get<TopicRoute & { Querystring: ConsumerQuery }>(
+    '/topics/:name/consume/ws',
+    {
+      websocket: true,
+      preValidation: origins.refuseWebSockets,
+      schema: { params: topicParams, querystring: consumerQuery },
+    },
+    async (socket, request) => {
+      const share = context.admitted(request);
+      watch({ socket, connection: request.socket, login: context.loginOf(request), share, context });
+      const { query } = request;
+      const topic = request.params.name;
+      const wire = wireOf(socket, query.format);
+      const options = { socket, wire, context, signal: lifeOf(socket, stopping) };
+      // Do not read frames before the topic was looked up.
+      socket.pause();
+      try {
+        if (query.group !== undefined) {
+          await context.outliving(request, (client) => serveMember(topic, query, client, options));
+          return;
+        }
+        const reader = await TopicReader.open({ client: context.clientOf(request), clock }, topic, query.offset, query);
+        const consumer = new WebSocketConsumer({ ...options, acknowledges: query.ack === true });
+        // Send the initial position, so that a client that reconnects before its first message loses none.
+        void consumer.send(wire.assigned(reader.offsets));
+        consumer.assign(reader);
+        socket.resume();
+        await consumer.serve();
+      } catch (failure) {
+        socket.resume();
+        endWith(socket, wire, failure);
+      }
+    },
+  );
+}

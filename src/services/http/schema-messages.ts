@@ -1,0 +1,87 @@
+/** Reads and writes messages with schemas. The registry is loaded with the first message that needs it. */
+import type { FastifyRequest } from 'fastify';
+import { KafkaError } from '../../../protocol/errors.ts';
+import { batches, records } from '../../../protocol/records/batch.ts';
+import type { LocalClient } from '../../client/local/local-client.ts';
+import type { ConsumedMessage, Message } from '../../client/messages.ts';
+import type { SchemaChoices } from '../schema-registry/values.ts';
+import { type DecodedMessage, mayHaveSchema } from '../schema-registry/wire.ts';
+import type { HttpContext } from './context.ts';
+import type { MessageReader, ReadLimits } from './topic-reader.ts';
+
+/** Keeps the request's share until the work has ended. Otherwise clients could queue tasks without limit by disconnecting. */
+export function holdingShare<T>(request: FastifyRequest, context: HttpContext, work: () => Promise<T>): Promise<T> {
+  const result = work();
+  context.admitted(request).keepFor(Promise.allSettled([result]).then(() => {}));
+  return result;
+}
+
+/** A reader whose keys and values are JSON text where they have a schema. */
+export function decoding(reader: MessageReader, request: FastifyRequest, context: HttpContext): MessageReader {
+  if (context.config.schemaRegistry === 'off') return reader;
+  const [client, owner] = [context.clientOf(request), context.poolClientOf(request)];
+  return {
+    get offsets() {
+      return reader.offsets;
+    },
+    get leftOut() {
+      return reader.leftOut;
+    },
+    unread: (messages) => reader.unread(messages),
+    hasMore: () => reader.hasMore(),
+    async read(limits: ReadLimits): Promise<DecodedMessage[]> {
+      const { wants } = limits;
+      const wantsAlso = wants && { wants: async (bytes: Buffer) => (await wants(bytes)) || hasSchemas(bytes) };
+      const messages: ConsumedMessage[] = await reader.read({ ...limits, ...wantsAlso });
+      if (!messages.some(mayHaveSchema)) return messages;
+      const decoded = await holdingShare(request, context, async () => {
+        const { decodeMessages } = await import('../schema-registry/load.ts');
+        return decodeMessages(await context.schemaRegistry(), client.cluster, messages, { owner }, limits.maxBytes);
+      });
+      reader.unread(messages.slice(decoded.length));
+      return decoded;
+    },
+  };
+}
+
+/** A search cannot judge such batches by their bytes. A batch has one producer, so its first value stands for all. */
+function hasSchemas(bytes: Buffer): boolean {
+  for (const batch of batches(bytes)) {
+    for (const record of batch.isControl ? [] : records(batch)) {
+      if (mayHaveSchema(record)) return true;
+      if (record.value !== null) break;
+    }
+  }
+  return false;
+}
+
+/**
+ * Encodes keys and values, which must be JSON, with the chosen schemas. Rejects with TOPIC_AUTHORIZATION_FAILED before any
+ * work, with INVALID_REQUEST, and with MESSAGE_TOO_LARGE if the result would be larger than a request may be.
+ */
+export async function encoded(
+  messages: readonly Message[],
+  choices: SchemaChoices & { readonly topic: string },
+  client: LocalClient,
+  request: FastifyRequest,
+  context: HttpContext,
+): Promise<readonly Message[]> {
+  if (choices.keySchema === undefined && choices.valueSchema === undefined) return messages;
+  if (context.config.schemaRegistry === 'off') {
+    throw new KafkaError('INVALID_REQUEST', 'schemas cannot be used: this broker has schema.registry=off');
+  }
+  context.checkMayWrite(request, choices.topic);
+  const owner = context.poolClientOf(request);
+  return holdingShare(request, context, async () => {
+    const { SchemaValues } = await import('../schema-registry/load.ts');
+    const values = await SchemaValues.read(await context.schemaRegistry(), client.cluster, { owner });
+    return values.encodeAll(messages, choices, {
+      maxBytes: context.config.httpRequestMaxBytes,
+      where: (at) => (messages.length > 1 ? `records[${at}].` : ''),
+      reserve(bytes) {
+        if (context.admitted(request).grow(bytes)) return;
+        throw new KafkaError('BROKER_NOT_AVAILABLE', 'http.max.in.flight.bytes is reached');
+      },
+    });
+  });
+}

@@ -1,0 +1,60 @@
+/** The REST API of Confluent's Schema Registry. Paths, types and error codes are the same, so its clients work unchanged. */
+
+import type { FastifyInstance } from 'fastify';
+import { RegistryError } from '../../schema-registry/errors.ts';
+import { jsonParser } from '../json-bodies.ts';
+import { answerFailures, type RestCodes, RestError, toRestError } from '../rest-proxy/rest-error.ts';
+import { addRules, type BaseAppOptions, newApp } from '../server/base-app.ts';
+import { Routes } from './call.ts';
+import { schemaRoutes } from './schemas.ts';
+import { settingRoutes } from './settings.ts';
+import { subjectRoutes } from './subjects.ts';
+
+const TYPE = 'application/vnd.schemaregistry.v1+json';
+const CODES: RestCodes = {
+  impossibleNumber: 422,
+  errors: {
+    MESSAGE_TOO_LARGE: 42_209,
+    RECORD_LIST_TOO_LARGE: 42_209,
+    REQUEST_TIMED_OUT: 50_002,
+    INVALID_REQUEST: 400,
+    THROTTLING_QUOTA_EXCEEDED: 429,
+  },
+};
+
+/** Its server does not listen; call `routing`. */
+export async function schemaRegistryApp(options: BaseAppOptions): Promise<FastifyInstance> {
+  const { context } = options;
+  const app = newApp({ ...options, https: null });
+  addRules(app, options);
+  // Clients send several types, and curl that of forms. `Origins` refuses what pages of other origins send without asking.
+  app.removeAllContentTypeParsers();
+  app.addContentTypeParser('*', { parseAs: 'buffer' }, jsonParser(context.scheduler));
+  const registry = await context.schemaRegistry();
+  await app.register(async (scope) => {
+    answerFailures(scope, context.logger, toError, TYPE);
+    scope.all('/*', ({ method, url }) => {
+      throw new RestError(404, `The schema registry has no ${method} ${url}`);
+    });
+    const routes = new Routes(scope, context, registry, TYPE);
+    routes.add('GET /', () => ({}));
+    routes.add('GET /v1/metadata/id', async ({ cluster }) => {
+      const { clusterId } = await cluster.metadata([]);
+      return {
+        scope: { path: [], clusters: { 'kafka-cluster': clusterId, 'schema-registry-cluster': 'schema-registry' } },
+      };
+    });
+    subjectRoutes(routes);
+    schemaRoutes(routes);
+    settingRoutes(routes);
+  });
+  await app.ready();
+  return app;
+}
+
+function toError(failure: unknown): RestError {
+  if (failure instanceof RegistryError) return new RestError(failure.errorCode, failure.message, { cause: failure });
+  const error = toRestError(failure, CODES);
+  // The REST Proxy's codes for errors of Kafka mean something else here.
+  return error.errorCode === 50_003 ? new RestError(50_001, error.message, { cause: failure }) : error;
+}

@@ -1,0 +1,242 @@
+/** A request to the schema registry, as its routes need it. */
+import type { FastifyInstance, FastifyRequest } from 'fastify';
+import { KafkaError } from '../../../../protocol/errors.ts';
+import type { Cluster } from '../../../client/cluster.ts';
+import { checkedMetadata, checkedRuleSet } from '../../schema-registry/contracts.ts';
+import { RegistryError, unsupported } from '../../schema-registry/errors.ts';
+import { isObject, type JsonObject } from '../../schema-registry/json-objects.ts';
+import { sourceOf } from '../../schema-registry/parser.ts';
+import { LATEST } from '../../schema-registry/queries.ts';
+import type { SchemaRegistry, SchemaRequest } from '../../schema-registry/registry.ts';
+import { withoutAlias } from '../../schema-registry/settings.ts';
+import {
+  isGuid,
+  isInteger,
+  isReference,
+  type SchemaVersion,
+  shownContent,
+} from '../../schema-registry/store/records.ts';
+import { type RegistryState, referredSubject } from '../../schema-registry/store/state.ts';
+import type { Decision } from '../../schema-registry/store/store.ts';
+import { qualified } from '../../schema-registry/subjects.ts';
+import { formatSchema } from '../../schema-registry/tasks.ts';
+import type { HttpContext } from '../context.ts';
+import { jsonText } from '../json-values.ts';
+import { holdingShare } from '../schema-messages.ts';
+import { listAsJson } from '../sliced-json.ts';
+
+type Request = FastifyRequest<{
+  Params: Partial<Record<string, string>>;
+  Querystring: Partial<Record<string, string | string[]>>;
+}>;
+
+/** Parameters and members of requests for features that Samsa does not have. Ignoring them would give a wrong result. */
+const UNSUPPORTED_QUERIES = ['findTags', 'resourceType', 'associationType', 'lifecycle'];
+const UNSUPPORTED_MEMBERS = ['schemaTagsToAdd', 'schemaTagsToRemove', 'propagateSchemaTags'];
+
+/** Answers with this text instead of JSON. */
+export class PlainText {
+  readonly text: string;
+
+  constructor(text: string) {
+    this.text = text;
+  }
+}
+
+export class Routes {
+  readonly #app: FastifyInstance;
+  readonly #context: HttpContext;
+  readonly #registry: SchemaRegistry;
+  readonly #type: string;
+
+  constructor(app: FastifyInstance, context: HttpContext, registry: SchemaRegistry, type: string) {
+    this.#app = app;
+    this.#context = context;
+    this.#registry = registry;
+    this.#type = type;
+  }
+
+  /** Adds a route such as `GET /subjects`, and the same for clients whose URL ends with `/contexts/.name`. */
+  add(route: string, answer: (call: Call) => unknown): void {
+    const [method = '', path = ''] = route.split(' ');
+    // Some clients end their paths with a slash.
+    const paths = path === '/' ? [path] : [path, `${path}/`];
+    const inContext = /^\/(contexts\/|$)/.test(path) ? [] : paths.map((each) => `/contexts/:context${each}`);
+    for (const url of [...paths, ...inContext]) {
+      this.#app.route<{ Params: Request['params']; Querystring: Request['query'] }>({
+        method,
+        url,
+        handler: async (request, reply) => {
+          const refused = UNSUPPORTED_QUERIES.find((name) => request.query[name]);
+          if (refused !== undefined) throw unsupported(`The parameter ${refused}`);
+          const result = await holdingShare(request, this.#context, async () =>
+            answer(new Call(request, this.#context, this.#registry)),
+          );
+          if (result === undefined) return reply.status(204).send();
+          // As bytes, or Fastify would add a charset to the type.
+          const body = Array.isArray(result)
+            ? await listAsJson(result, (each) => JSON.stringify(each), this.#context.scheduler)
+            : Buffer.from(result instanceof PlainText ? result.text : JSON.stringify(result));
+          if (request.method === 'GET' && !this.#context.admitted(request).grow(body.length)) {
+            throw new KafkaError('BROKER_NOT_AVAILABLE', 'http.max.in.flight.bytes is reached');
+          }
+          const { accept = '' } = request.headers;
+          const isPlain = accept.includes('application/json') && !accept.includes(this.#type);
+          return reply.type(isPlain ? 'application/json' : this.#type).send(body);
+        },
+      });
+    }
+  }
+}
+
+export class Call {
+  readonly registry: SchemaRegistry;
+  readonly #request: Request;
+  readonly #context: HttpContext;
+
+  constructor(request: Request, context: HttpContext, registry: SchemaRegistry) {
+    this.registry = registry;
+    this.#request = request;
+    this.#context = context;
+  }
+
+  /** With the permissions and quotas of the request's user. */
+  get cluster(): Cluster {
+    return this.#context.clientOf(this.#request).cluster;
+  }
+
+  /** The subject in the path, or the context if there is none. */
+  get scope(): string {
+    return this.qualified(this.param('subject'));
+  }
+
+  /** The subject in the path, or the one for which it is an alias. */
+  subjectIn(state: RegistryState): string {
+    return withoutAlias(state, this.scope);
+  }
+
+  get hasContext(): boolean {
+    return this.#request.params.context !== undefined;
+  }
+
+  /** The context in the path, with its dot. */
+  get context(): string {
+    return `.${this.param('context').replace(/^:?\.?|:$/g, '')}`;
+  }
+
+  qualified(subject: string): string {
+    return qualified(subject, this.context);
+  }
+
+  param(name: string): string {
+    return this.#request.params[name] ?? '';
+  }
+
+  /** All values of a parameter in the query. */
+  queries(name: string): string[] {
+    return [this.#request.query[name] ?? []].flat();
+  }
+
+  query(name: string): string | undefined {
+    return this.queries(name)[0];
+  }
+
+  flag(name: string): boolean {
+    return this.query(name)?.toLowerCase() === 'true';
+  }
+
+  /** Applies `offset` and `limit`. */
+  page<T>(all: readonly T[]): T[] {
+    const offset = Math.max(Number(this.query('offset')) || 0, 0);
+    const limit = Number(this.query('limit'));
+    return all.slice(offset, limit > 0 ? offset + limit : undefined);
+  }
+
+  get body(): JsonObject {
+    const { body } = this.#request;
+    if (!isObject(body)) throw new RegistryError('INVALID_REQUEST', 'The body must be a JSON object');
+    // Refuses metadata that is nested too deeply to be stored.
+    jsonText({ ...body, schema: undefined }, 'the body');
+    return body;
+  }
+
+  get schemaRequest(): SchemaRequest {
+    const body = this.body;
+    const refused = UNSUPPORTED_MEMBERS.find((name) => [body[name]].flat().some(Boolean));
+    if (refused !== undefined) throw unsupported(refused);
+    const given = <T>(name: string, is: (value: unknown) => value is T, what: string): T | undefined => {
+      const value = body[name] ?? undefined;
+      if (value === undefined || is(value)) return value;
+      throw new RegistryError('INVALID_REQUEST', `${name} must be ${what}`);
+    };
+    const isString = (value: unknown) => typeof value === 'string';
+    const isReferences = (value: unknown) => Array.isArray(value) && value.every(isReference);
+    const list = given(
+      'references',
+      (value): value is SchemaRequest['references'] => isReferences(value),
+      'a list of name, subject and version',
+    );
+    const [id = -1, version = 0] = ['id', 'version'].map((name) => given(name, isInteger, 'an integer'));
+    return {
+      subject: this.scope,
+      owner: this.#context.poolClientOf(this.#request),
+      schemaType: given('schemaType', isString, 'a string') || 'AVRO',
+      schema: given('schema', isString, 'a string with the text of the schema') ?? '',
+      references: (list ?? []).map((each) => ({ name: each.name, subject: each.subject, version: each.version })),
+      metadata: checkedMetadata(body.metadata ?? undefined),
+      ruleSet: checkedRuleSet(body.ruleSet ?? undefined),
+      // Clients that have no id send -1 or 0.
+      id: id > 0 ? id : undefined,
+      guid: id > 0 && body.guid !== '' ? given('guid', isGuid, 'a UUID')?.toLowerCase() : undefined,
+      version: version > 0 || version === LATEST ? version : undefined,
+      force: this.flag('force'),
+      normalize: this.flag('normalize'),
+    };
+  }
+
+  /** See `SchemaStore.read`. */
+  read(suffices?: (state: RegistryState) => boolean): Promise<RegistryState> {
+    return this.registry.store.read(this.cluster, suffices);
+  }
+
+  get isReadOnly(): boolean {
+    return this.#context.config.schemaRegistry === 'read-only';
+  }
+
+  checkMayWrite(): void {
+    this.#context.checkMayWrite(this.#request, this.#context.config.schemaRegistryTopic);
+  }
+
+  change<T>(decide: (state: RegistryState) => Decision<T>): Promise<T> {
+    if (this.isReadOnly) throw readOnly();
+    return this.registry.store.change(this.cluster, decide);
+  }
+
+  /** A version as in responses, in the `format` and the `referenceFormat` of the query. */
+  async shown(state: RegistryState, stored: SchemaVersion) {
+    const isQualified = this.query('referenceFormat') === 'qualified';
+    const references = stored.references.map((each) =>
+      isQualified ? { ...each, subject: referredSubject(each, stored.subject) } : each,
+    );
+    return shownVersion({ ...stored, references, schema: await this.#formatted(state, stored) });
+  }
+
+  async #formatted(state: RegistryState, stored: SchemaVersion): Promise<string> {
+    const format = this.query('format');
+    if (format !== 'serialized' && format !== 'resolved') return stored.schema;
+    const parser = this.registry.parser({ owner: this.#context.poolClientOf(this.#request) });
+    return (await parser.run(formatSchema, { source: sourceOf(state, stored), format })) ?? stored.schema;
+  }
+}
+
+export function shownVersion(stored: SchemaVersion) {
+  const { subject, version, id, guid, timestampMs, deleted } = stored;
+  return { subject, version, id, guid, ...shownContent(stored), ts: timestampMs, deleted };
+}
+
+export function readOnly(): RegistryError {
+  return new RegistryError(
+    'OPERATION_NOT_PERMITTED',
+    'This broker does not change schemas: it has schema.registry=read-only',
+  );
+}

@@ -1,0 +1,81 @@
+/** `/schemas` and `/contexts`. */
+import { rulesOf } from '../../schema-registry/contracts.ts';
+import { deleteContext } from '../../schema-registry/deletions.ts';
+import { RegistryError } from '../../schema-registry/errors.ts';
+import { versionsWithId } from '../../schema-registry/queries.ts';
+import { aliasesBySubject } from '../../schema-registry/settings.ts';
+import type { SchemaVersion } from '../../schema-registry/store/records.ts';
+import type { RegistryState } from '../../schema-registry/store/state.ts';
+import { contextOf, DEFAULT_CONTEXT, prefixMatcher, splitSubject } from '../../schema-registry/subjects.ts';
+import { SCHEMA_TYPES } from '../../schema-registry/tasks.ts';
+import { type Call, PlainText, type Routes, shownVersion } from './call.ts';
+import { prefixOf } from './subjects.ts';
+
+export function schemaRoutes(routes: Routes): void {
+  routes.add('GET /schemas', listSchemas);
+  routes.add('GET /schemas/types', () => SCHEMA_TYPES);
+  routes.add('GET /schemas/ids/:id', schemaOf);
+  routes.add('GET /schemas/ids/:id/schema', async (call) => new PlainText((await schemaOf(call)).schema));
+  routes.add('GET /schemas/ids/:id/subjects', async (call) =>
+    call.page([...new Set((await usesOf(call)).map(({ subject }) => subject))]),
+  );
+  routes.add('GET /schemas/ids/:id/versions', async (call) =>
+    call.page((await usesOf(call)).map(({ subject, version }) => ({ subject, version }))),
+  );
+  routes.add('GET /schemas/guids/:guid', schemaOf);
+  routes.add('GET /schemas/guids/:guid/ids', async (call) => {
+    const ids = new Map(found(call, await call.read()).map(({ subject, id }) => [contextOf(subject), id]));
+    return [...ids].map(([context, id]) => ({ context, id }));
+  });
+  routes.add('GET /contexts', async (call) => {
+    const all = [DEFAULT_CONTEXT, ...(await call.read()).contexts].sort();
+    return call.page(all.filter((each) => each.startsWith(call.query('contextPrefix') ?? '')));
+  });
+  routes.add('DELETE /contexts/:context', (call) => call.change((state) => deleteContext(state, call.context)));
+}
+
+/** Unlike `/subjects`, it covers only the default context unless the prefix names others. */
+async function listSchemas(call: Call) {
+  const state = await call.read();
+  const prefix = prefixOf(call, '');
+  const hasPrefix = prefixMatcher(prefix);
+  const aliases = call.flag('aliases') ? aliasesBySubject(state, prefix) : undefined;
+  const ruleType = call.query('ruleType');
+  const versions = state
+    .subjects()
+    .filter((subject) => hasPrefix(subject) || aliases?.has(subject))
+    .flatMap((subject) => state.versions(subject, call.flag('deleted')).slice(call.flag('latestOnly') ? -1 : 0))
+    .filter(({ ruleSet }) => !ruleType || rulesOf(ruleSet).some(({ type }) => type === ruleType));
+  return call.page(versions).map((each) => ({ ...shownVersion(each), aliases: aliases?.get(each.subject) }));
+}
+
+/** The versions with the id or the GUID in the path. */
+function matching(call: Call, state: RegistryState): SchemaVersion[] {
+  if (call.param('guid') !== '') return state.withGuid(call.param('guid'));
+  return versionsWithId(state, Number(call.param('id')), call.qualified(call.query('subject') ?? ''));
+}
+
+function found(call: Call, state: RegistryState): SchemaVersion[] {
+  const versions = matching(call, state);
+  if (versions.length > 0) return versions;
+  throw new RegistryError('SCHEMA_NOT_FOUND', `Schema ${call.param('id') || call.param('guid')} not found`);
+}
+
+async function schemaOf(call: Call) {
+  // An id never changes its meaning, so consumers can go on while `_schemas` has no leader.
+  const state = await call.read((older) => matching(call, older).length > 0);
+  const all = found(call, state);
+  const subject = call.query('subject');
+  const named = all.filter((each) => splitSubject(each.subject).name === splitSubject(subject ?? '').name);
+  const candidates = named.length > 0 ? named : all;
+  const stored = candidates.findLast(({ deleted }) => !deleted) ?? candidates[0]!;
+  const { id: _id, ...shown } = await call.shown(state, stored);
+  const maxId = call.flag('fetchMaxId') ? state.highestIds.get(contextOf(stored.subject)) : undefined;
+  // An id may belong to several subjects, so Confluent's registry names one only if the request does.
+  const isNamed = subject !== undefined || call.hasContext;
+  return { ...shown, ...(!isNamed && { subject: undefined, version: undefined }), maxId };
+}
+
+async function usesOf(call: Call): Promise<SchemaVersion[]> {
+  return found(call, await call.read()).filter(({ deleted }) => !deleted || call.flag('deleted'));
+}

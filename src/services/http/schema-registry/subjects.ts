@@ -1,0 +1,105 @@
+/** `/subjects` and `/compatibility`. */
+import { deleteSubject, deleteVersion } from '../../schema-registry/deletions.ts';
+import { RegistryError } from '../../schema-registry/errors.ts';
+import { inAllContexts, LATEST, parseVersion, versionOf, versionsOf } from '../../schema-registry/queries.ts';
+import type { SchemaVersion } from '../../schema-registry/store/records.ts';
+import type { RegistryState } from '../../schema-registry/store/state.ts';
+import { prefixMatcher } from '../../schema-registry/subjects.ts';
+import { type Call, PlainText, type Routes, readOnly, shownVersion } from './call.ts';
+
+export function subjectRoutes(routes: Routes): void {
+  routes.add('GET /subjects', async (call) => {
+    const state = await call.read();
+    const isListed = (subject: string): boolean =>
+      state.versions(subject).length > 0 ? !call.flag('deletedOnly') : call.flag('deleted') || call.flag('deletedOnly');
+    return call.page(subjectsOf(call, state).filter(isListed));
+  });
+  routes.add('POST /subjects/:subject', async (call) => {
+    const state = await call.read();
+    return call.shown(state, await call.registry.lookUp(state, call.schemaRequest, call.flag('deleted')));
+  });
+  routes.add('DELETE /subjects/:subject', (call) =>
+    call.change((state) => deleteSubject(state, call.subjectIn(state), call.flag('permanent'))),
+  );
+  routes.add('GET /subjects/:subject/metadata', async (call) => {
+    const state = await call.read();
+    const [keys, values] = [call.queries('key'), call.queries('value')];
+    const found = versionsOf(state, call.subjectIn(state), call.flag('deleted')).findLast(({ metadata }) =>
+      keys.every((key, at) => metadata?.properties?.[key] === values[at]),
+    );
+    if (found === undefined) throw new RegistryError('SCHEMA_NOT_FOUND', 'Schema not found');
+    return call.shown(state, found);
+  });
+  versionRoutes(routes);
+  routes.add('POST /compatibility/subjects/:subject/versions', (call) => compatibility(call));
+  routes.add('POST /compatibility/subjects/:subject/versions/:version', (call) =>
+    compatibility(call, parseVersion(call.param('version'))),
+  );
+}
+
+function versionRoutes(routes: Routes): void {
+  routes.add('GET /subjects/:subject/versions', async (call) => {
+    const state = await call.read();
+    const [isOnlyDeleted, isNegative] = [call.flag('deletedOnly'), call.flag('deletedAsNegative')];
+    const all = versionsOf(state, call.subjectIn(state), call.flag('deleted') || isOnlyDeleted || isNegative);
+    const listed = all.filter(({ deleted }) => deleted || !isOnlyDeleted);
+    return call.page(listed.map(({ version, deleted }) => (deleted && isNegative ? -version : version)));
+  });
+  routes.add('POST /subjects/:subject/versions', async (call) => {
+    const { id, version, guid, schemaType, references, metadata, ruleSet, schema } = await register(call);
+    return { id, version, guid, schemaType, references, metadata, ruleSet, schema };
+  });
+  routes.add('GET /subjects/:subject/versions/:version', async (call) => call.shown(...(await versionIn(call))));
+  routes.add(
+    'GET /subjects/:subject/versions/:version/schema',
+    async (call) => new PlainText((await call.shown(...(await versionIn(call)))).schema),
+  );
+  routes.add('GET /subjects/:subject/versions/:version/referencedby', async (call) => {
+    const [state, stored] = await versionIn(call, true);
+    const referrers = state.referrersOf(stored).filter(({ deleted }) => !deleted || call.flag('deleted'));
+    return call.page([...new Set(referrers.map(({ id }) => id))].sort((a, b) => a - b));
+  });
+  routes.add('DELETE /subjects/:subject/versions/:version', (call) => {
+    const version = parseVersion(call.param('version'));
+    return call.change((state) => deleteVersion(state, call.subjectIn(state), version, call.flag('permanent')));
+  });
+}
+
+/** The subjects with the query's prefix. Without one, those of all contexts. */
+function subjectsOf(call: Call, state: RegistryState): string[] {
+  return state.subjects().filter(prefixMatcher(prefixOf(call, ':*:')));
+}
+
+/** @param fallback for a request without a prefix or a context */
+export function prefixOf(call: Call, fallback: string): string {
+  return call.qualified(call.query('subjectPrefix') ?? (call.hasContext ? '' : fallback));
+}
+
+async function register(call: Call) {
+  const { registry, schemaRequest } = call;
+  const stored = call.isReadOnly
+    ? await registry.registered(await call.read(), schemaRequest)
+    : await registry.register(call.cluster, schemaRequest, () => call.checkMayWrite());
+  if (stored === undefined) throw readOnly();
+  return call.query('format') === undefined ? shownVersion(stored) : call.shown(await call.read(), stored);
+}
+
+async function versionIn(call: Call, withDeleted = call.flag('deleted')): Promise<[RegistryState, SchemaVersion]> {
+  const version = parseVersion(call.param('version'));
+  const state = await call.read();
+  const own = call.subjectIn(state);
+  const hasIt = (subject: string): boolean =>
+    state.versions(subject, withDeleted).some((each) => version === LATEST || each.version === version);
+  return [state, versionOf(state, inAllContexts(state, own).find(hasIt) ?? own, version, withDeleted)];
+}
+
+async function compatibility(call: Call, version?: number) {
+  const isVerbose = call.flag('verbose');
+  const messages = await call.registry
+    .check(await call.read(), call.schemaRequest, version)
+    .catch((failure: unknown) => {
+      if (isVerbose && failure instanceof RegistryError && failure.code === 'INVALID_SCHEMA') return [failure.message];
+      throw failure;
+    });
+  return { is_compatible: messages.length === 0, messages: isVerbose ? messages : undefined };
+}

@@ -1,0 +1,133 @@
+/** Decides whether a message is one that a search wants. */
+import { KafkaError } from '../../../../protocol/errors.ts';
+import { compileRe2, Re2Error } from '../../../broker/config/re2.ts';
+import { type Content, type Scalar, SearchedMessage } from './searched-message.ts';
+import { parseTerms, type Term, type Wanted } from './terms.ts';
+
+const MAX_TERMS = 20;
+/** Each has a cache of some megabytes. */
+const MAX_PATTERNS = 4;
+const WORD_CHARACTER = /[\p{L}\p{N}]/u;
+
+type Test = (message: SearchedMessage) => boolean;
+
+/**
+ * Tests whether all terms apply to a message. Use it only in the sandbox.
+ * @throws INVALID_REQUEST if the search is too large, or has an invalid regular expression
+ */
+export function filterOf(search: string): (content: Content) => boolean {
+  const tests = termsOf(search).map((term) => ({ test: testOf(term), isExcluded: term.isExcluded }));
+  return (content) => {
+    const message = new SearchedMessage(content);
+    return tests.every(({ test, isExcluded }) => test(message) !== isExcluded);
+  };
+}
+
+/** Tests whether some message of uncompressed batches may match. Several times as fast as to look at each message. */
+export function batchFilterOf(search: string): (batches: Buffer) => boolean {
+  const clues = termsOf(search)
+    .map(clueOf)
+    .filter((clue) => clue !== '');
+  return (batches) => {
+    if (clues.length === 0) return true;
+    const text = batches.toString('latin1').toLowerCase();
+    return clues.every((clue) => text.includes(clue));
+  };
+}
+
+function termsOf(search: string): Term[] {
+  const terms = parseTerms(search);
+  if (terms.length > MAX_TERMS || terms.filter(({ wanted }) => wanted.kind === 'pattern').length > MAX_PATTERNS) {
+    const most = `${MAX_TERMS} terms, and ${MAX_PATTERNS} regular expressions`;
+    throw new KafkaError('INVALID_REQUEST', `a search can have ${most}. To find a long text, put it in quotes`);
+  }
+  return terms;
+}
+
+/** Only letters and digits of ASCII are the same bytes in every batch: JSON may escape other characters. */
+function clueOf({ isExcluded, field, wanted }: Term): string {
+  if (isExcluded || wanted.kind !== 'text') return '';
+  const text = wanted.text.toLowerCase();
+  // A missing key is null, and a number can be written in several ways.
+  if (field !== undefined && (text === 'null' || isNumber(text))) return '';
+  return text.split(/[^a-z0-9]+/).reduce((longest, run) => (run.length > longest.length ? run : longest));
+}
+
+function testOf({ field, wanted, written }: Term): Test {
+  if (wanted.kind === 'pattern') {
+    const pattern = compiled(wanted.source, wanted.ignoresCase);
+    return (message) => {
+      for (const each of field === undefined ? message.texts : message.field(field)) {
+        if (pattern.test(String(each))) return true;
+      }
+      return false;
+    };
+  }
+  if (field === undefined) {
+    const text = (wanted.kind === 'text' ? wanted.text : written).toLowerCase();
+    return (message) => message.lowerTexts.some((each) => each.includes(text));
+  }
+  const testFor = scalarTest(wanted);
+  // `urn:order:7` and `https://…` are no fields, and messages need not be JSON.
+  const literal = written.toLowerCase();
+  return (message) => {
+    const isWanted = testFor(message);
+    for (const each of message.field(field)) if (isWanted(each)) return true;
+    return message.lowerTexts.some((each) => hasWords(each, literal));
+  };
+}
+
+function compiled(source: string, ignoresCase: boolean) {
+  try {
+    return compileRe2(ignoresCase ? `(?i)${source}` : source);
+  } catch (cause) {
+    if (!(cause instanceof Re2Error)) throw cause;
+    throw new KafkaError(
+      'INVALID_REQUEST',
+      `/${source}/ cannot be used as a regular expression (RE2): ${cause.description}. To find this text, put it in quotes`,
+    );
+  }
+}
+
+function scalarTest(
+  wanted: Exclude<Wanted, { kind: 'pattern' }>,
+): (message: SearchedMessage) => (found: Scalar) => boolean {
+  if (wanted.kind === 'comparison') {
+    const { operator, number } = wanted;
+    return () => (found) => {
+      if (!isNumber(String(found))) return false;
+      const difference = Number(found) - number;
+      return difference === 0 ? operator.endsWith('=') : difference > 0 === operator.startsWith('>');
+    };
+  }
+  const text = wanted.text.toLowerCase();
+  const number = isNumber(text) ? Number(text) : Number.NaN;
+  return (message) => {
+    // Parsing rounds the last digits of a large id.
+    const isExact =
+      !(Math.abs(number) > Number.MAX_SAFE_INTEGER) || message.lowerTexts.some((each) => each.includes(text));
+    return (found) =>
+      typeof found === 'number' ? found === number && isExact : hasWords(String(found).toLowerCase(), text);
+  };
+}
+
+function isNumber(text: string): boolean {
+  return text.trim() !== '' && Number.isFinite(Number(text));
+}
+
+/** Whether the text contains the words, and not as parts of longer ones: `paid` is not in `unpaid`. */
+function hasWords(text: string, words: string): boolean {
+  if (words === '') return text === '';
+  const isInWord = (at: number): boolean => isOfWord(text, at - 1) && isOfWord(text, at);
+  for (let at = text.indexOf(words); at >= 0; at = text.indexOf(words, at + words.length)) {
+    if (!isInWord(at) && !isInWord(at + words.length)) return true;
+  }
+  return false;
+}
+
+/** The text is in lower case. A value can have a million places to check, and most letters are ASCII. */
+function isOfWord(text: string, at: number): boolean {
+  const character = text.charAt(at);
+  if (character > '~') return WORD_CHARACTER.test(character);
+  return (character >= 'a' && character <= 'z') || (character >= '0' && character <= '9');
+}

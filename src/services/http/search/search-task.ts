@@ -1,0 +1,30 @@
+/** The part of a search that runs in the sandbox: its cost depends on the client's terms and on the messages (ADR 0076). */
+import { KafkaError } from '../../../../protocol/errors.ts';
+import { SystemClock } from '../../../common/platform/clock.ts';
+import type { Task } from '../../../common/platform/workers/sandbox.ts';
+import { filterOf } from './filter.ts';
+import type { Content } from './searched-message.ts';
+
+interface SearchInput {
+  readonly search: string;
+  readonly messages: readonly Content[];
+  /** No further message is examined after this time. */
+  readonly maxMs: number;
+}
+
+/** Whether each message matches, for at least the first one. Throws INVALID_REQUEST for an invalid search. */
+export const matchMessages: Task<SearchInput, boolean[]> = {
+  name: 'search/match',
+  errors: [KafkaError],
+  run({ search, messages, maxMs }) {
+    const matches = filterOf(search);
+    const clock = new SystemClock();
+    const endMs = clock.monotonic() + maxMs;
+    const results: boolean[] = [];
+    for (const message of messages) {
+      results.push(matches(message));
+      if (clock.monotonic() >= endMs) break;
+    }
+    return results;
+  },
+};

@@ -1,0 +1,117 @@
+/** Reads a topic for the messages that a search wants. */
+import { KafkaError } from '../../../../protocol/errors.ts';
+import type { ConsumedMessage } from '../../../client/messages.ts';
+import type { Slices } from '../../../common/async/scheduler.ts';
+import { keptCopy } from '../../../common/collections/kept-copy.ts';
+import type { Clock } from '../../../common/platform/clock.ts';
+import { type Sandbox, SandboxError } from '../../../common/platform/workers/sandbox.ts';
+import { messageBytes } from '../messages.ts';
+import type { MessageReader, ReadLimits } from '../topic-reader.ts';
+import { batchFilterOf } from './filter.ts';
+import { matchMessages } from './search-task.ts';
+import { type Content, contentOf } from './searched-message.ts';
+
+/** What one request may read. `next` continues. */
+const MAX_MS = 500;
+const MAX_BYTES = 64 * 1024 * 1024;
+/** A task examines messages for this long. Then other tasks get their turn, and the request may end. */
+const TASK_MS = 100;
+/** A task cannot end within a message, so one that takes longer is refused. */
+const TASK_TIMEOUT_MS = 10_000;
+/** The keys, values and headers that the event loop copies for one task. */
+const TASK_STRINGS = 10_000;
+/** What is read at a time. */
+const PIECE = { maxMessages: 5000, maxBytes: 1024 * 1024 } as const;
+
+export interface Found {
+  readonly messages: readonly ConsumedMessage[];
+  /** The number of messages that were read, if there was a text. */
+  readonly searched?: number;
+}
+
+interface SearchPorts {
+  readonly clock: Clock;
+  readonly slices: Slices;
+  readonly sandbox: Sandbox;
+  /** The client whose turns in the sandbox are used. */
+  readonly owner: string;
+}
+
+/** Reads until there are enough messages that match, or no more messages, or a limit is reached. */
+export async function search(
+  reader: MessageReader,
+  text: string,
+  { maxMessages, maxBytes, maxWaitMs, ...limits }: ReadLimits,
+  { clock, slices, sandbox, owner }: SearchPorts,
+): Promise<Found> {
+  const mayBeIn = batchFilterOf(text);
+  const options = { owner, timeoutMs: TASK_TIMEOUT_MS, signal: limits.signal };
+  const examine = (messages: readonly ConsumedMessage[]): Promise<boolean[]> =>
+    sandbox
+      .run(matchMessages, { search: text, messages: firstContents(messages), maxMs: TASK_MS }, options)
+      .catch((cause: unknown) => {
+        throw cause instanceof SandboxError ? toSearchError(cause, messages[0]) : cause;
+      });
+  // Validates the search, and starts a thread before the request's time runs.
+  await examine([]);
+  const found: ConsumedMessage[] = [];
+  let searched = 0;
+  let [readBytes, foundBytes] = [0, 0];
+  const startMs = clock.monotonic();
+  const leftMs = (ms: number): number => Math.max(0, startMs + ms - clock.monotonic());
+  const isOver = (): boolean => readBytes >= MAX_BYTES || leftMs(Math.max(MAX_MS, maxWaitMs)) === 0;
+  const isFull = (): boolean => found.length >= maxMessages || foundBytes >= maxBytes;
+  const wants = async (batches: Buffer): Promise<boolean> => {
+    if (slices.isOver) await slices.pause();
+    readBytes += batches.length;
+    // The reader goes on until it has messages, so it gets some at the end.
+    return isOver() || mayBeIn(batches);
+  };
+  do {
+    const waitMs = found.length > 0 ? 0 : leftMs(maxWaitMs);
+    const piece = await reader.read({ ...limits, ...PIECE, maxWaitMs: waitMs, wants });
+    if (piece.length === 0) break;
+    for (let at = 0; at < piece.length; ) {
+      for (const isMatch of await examine(piece.slice(at))) {
+        const message = piece[at++]!;
+        searched++;
+        if (!isMatch) continue;
+        found.push(copyOf(message));
+        foundBytes += messageBytes(message);
+        if (isFull()) break;
+      }
+      if (!isFull() && !isOver()) continue;
+      reader.unread(piece.slice(at));
+      return { messages: found, searched: searched + reader.leftOut };
+    }
+  } while (!isOver());
+  return { messages: found, searched: searched + reader.leftOut };
+}
+
+/** The input of one task. */
+function firstContents(messages: readonly ConsumedMessage[]): Content[] {
+  const contents: Content[] = [];
+  for (let strings = 0; strings < TASK_STRINGS && contents.length < messages.length; ) {
+    const content = contentOf(messages[contents.length]!);
+    contents.push(content);
+    strings += content.length;
+  }
+  return contents;
+}
+
+function toSearchError(cause: SandboxError, first: ConsumedMessage | undefined): KafkaError {
+  if (cause.code === 'QUEUE_FULL') return new KafkaError('BROKER_NOT_AVAILABLE', cause.message, { cause });
+  const where = first === undefined ? '' : ` at or after message ${first.partition}:${first.offset}`;
+  const message = `the search is too expensive${where}: ${cause.message}; use a simpler regular expression`;
+  return new KafkaError('INVALID_REQUEST', message, { cause });
+}
+
+/** The message without the memory of all others that were read with it. */
+function copyOf({ key, value, headers, ...rest }: ConsumedMessage): ConsumedMessage {
+  return {
+    ...rest,
+    key: key && keptCopy(key),
+    value: value && keptCopy(value),
+    headers: headers.map((header) => ({ key: header.key, value: header.value && keptCopy(header.value) })),
+  };
+}

@@ -1,0 +1,113 @@
+/** A message as searches see it: texts and fields. Each is made on its first use. */
+
+import type { ConsumedMessage } from '../../../client/messages.ts';
+import { parseUntrustedJson } from '../../../common/collections/untrusted-json.ts';
+
+/** A message as strings, which are cheap to copy to a thread. Headers are pairs of name and value. */
+export type Content = readonly [key: string | null, value: string | null, ...headers: (string | null)[]];
+export type Scalar = string | number | boolean | null;
+
+/** Larger values take too much memory when they are parsed. They are searched as text only. */
+const MAX_JSON_LENGTH = 2 * 1024 * 1024;
+const ESCAPE = /\\u([0-9a-fA-F]{4})/g;
+
+export function contentOf({ key, value, headers }: Pick<ConsumedMessage, 'key' | 'value' | 'headers'>): Content {
+  const content: [...Content] = [key?.toString() ?? null, value?.toString() ?? null];
+  for (const header of headers) content.push(header.key, header.value?.toString() ?? null);
+  return content;
+}
+
+export class SearchedMessage {
+  readonly #content: Content;
+  #texts: string[] | undefined;
+  #lowerTexts: string[] | undefined;
+  #json: unknown;
+  #isParsed = false;
+
+  constructor(content: Content) {
+    this.#content = content;
+  }
+
+  /** The value, the key, and the names and values of the headers. */
+  get texts(): readonly string[] {
+    if (this.#texts !== undefined) return this.#texts;
+    const [key, value, ...headers] = this.#content;
+    this.#texts = [...[value, key].filter((each) => each !== null), ...headers.map((each) => each ?? '')];
+    // Many writers of JSON escape all letters beyond ASCII.
+    for (const text of this.#texts.filter(hasEscapes)) this.#texts.push(text.replace(ESCAPE, letterOf));
+    return this.#texts;
+  }
+
+  get lowerTexts(): readonly string[] {
+    this.#lowerTexts ??= this.texts.map((text) => text.toLowerCase());
+    return this.#lowerTexts;
+  }
+
+  /**
+   * All that a path names: fields of a JSON value, a header, and for `key`, `value`, `key.…`, `value.…` and `header.…`
+   * these parts of the message.
+   */
+  *field(path: string): Generator<Scalar, void> {
+    const [key, value, ...headers] = this.#content;
+    if (!this.#isParsed) [this.#json, this.#isParsed] = [jsonOf(value), true];
+    yield* scalarsAt(this.#json, path);
+    if (path === 'key') yield key;
+    else if (path === 'value') yield value;
+    else if (path.startsWith('key.')) yield* scalarsAt(jsonOf(key), path.slice('key.'.length));
+    else if (path.startsWith('value.')) yield* scalarsAt(this.#json, path.slice('value.'.length));
+    for (let at = 0; at < headers.length; at += 2) {
+      if (path === headers[at] || path === `header.${headers[at]}`) yield headers[at + 1] ?? null;
+    }
+  }
+}
+
+function hasEscapes(text: string): boolean {
+  return text.length <= MAX_JSON_LENGTH && text.includes('\\u');
+}
+
+function letterOf(_escape: string, code: string): string {
+  return String.fromCharCode(Number.parseInt(code, 16));
+}
+
+/** Undefined unless the text is an object or a list. */
+function jsonOf(text: string | null): unknown {
+  if (text === null || text.length > MAX_JSON_LENGTH) return undefined;
+  if (!/^\s*[[{]/.test(text)) return undefined;
+  try {
+    return parseUntrustedJson(text);
+  } catch {
+    return undefined;
+  }
+}
+
+/**
+ * The scalars at the path, and all below it. A path goes through lists, and names may contain dots. No recursion, because
+ * JSON can be nested deeper than the stack.
+ */
+function* scalarsAt(json: unknown, path: string): Generator<Scalar, void> {
+  const open: [nodes: readonly unknown[], rest: string][] = [[[json], path]];
+  for (const [nodes, rest] of open) {
+    for (const node of nodes) {
+      if (rest === '' && isScalar(node)) yield node;
+      if (Array.isArray(node)) open.push([node, rest]);
+      else if (typeof node !== 'object' || node === null) continue;
+      else if (rest === '') open.push([Object.values(node), rest]);
+      else open.push(...childrenOn(node, rest));
+    }
+  }
+}
+
+/** The properties with which a path can begin, each with the rest of the path. */
+function childrenOn(node: object, path: string): [nodes: unknown[], rest: string][] {
+  const children: [unknown[], string][] = [];
+  for (let end = 1; end <= path.length; end++) {
+    if (end < path.length && path[end] !== '.') continue;
+    const name = path.slice(0, end);
+    if (Object.hasOwn(node, name)) children.push([[Reflect.get(node, name)], path.slice(end + 1)]);
+  }
+  return children;
+}
+
+function isScalar(node: unknown): node is Scalar {
+  return node === null || (node !== undefined && typeof node !== 'object');
+}

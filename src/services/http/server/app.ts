@@ -1,0 +1,126 @@
+/** Sets up Fastify for one listener: its connections and the routes. */
+import { STATUS_CODES } from 'node:http';
+import type { FastifyInstance } from 'fastify';
+import { KafkaError } from '../../../../protocol/errors.ts';
+import type { Broker } from '../../../broker/node/broker.ts';
+import type { HttpContext } from '../context.ts';
+import { acceptJsonOfCurl } from '../json-bodies.ts';
+import { openApi } from '../open-api/open-api.ts';
+import { PROBLEM_TYPE, problem } from '../problem.ts';
+import { queueRoutes } from '../queues/queue-routes.ts';
+import { aclRoutes } from '../routes/admin/acls.ts';
+import { clusterRoutes } from '../routes/admin/cluster.ts';
+import { configRoutes } from '../routes/admin/configs.ts';
+import { longOperationRoutes } from '../routes/admin/long-operations.ts';
+import { partitionRoutes } from '../routes/admin/partitions.ts';
+import { shortOperationRoutes } from '../routes/admin/short-operations.ts';
+import { quotaRoutes, userRoutes } from '../routes/admin/users.ts';
+import { type BrokerRouteOptions, brokerRoutes } from '../routes/broker.ts';
+import { consoleRoutes } from '../routes/console.ts';
+import { consumeRoutes } from '../routes/consume.ts';
+import { groupRoutes } from '../routes/groups.ts';
+import { healthRoutes } from '../routes/health.ts';
+import { metricsRoutes } from '../routes/metrics.ts';
+import { produceRoutes } from '../routes/produce.ts';
+import { streamRoutes } from '../routes/stream.ts';
+import { testRoutes } from '../routes/test.ts';
+import { topicRoutes } from '../routes/topics.ts';
+import { transactionRoutes } from '../routes/transaction.ts';
+import { acceptWebSockets, webSocketRoutes } from '../routes/websocket.ts';
+import type { TestControls } from '../test-controls.ts';
+import { addRules, type BaseAppOptions, newApp } from './base-app.ts';
+import { restProxy, schemaRegistry, serveOtherApp } from './other-apps.ts';
+import { watchOtherProtocols } from './other-protocols.ts';
+import { watchPipelined } from './pipelined.ts';
+
+export interface AppOptions extends Omit<BaseAppOptions, 'refuse'> {
+  readonly broker: Pick<Broker, 'metrics' | 'problems' | 'authorizer' | 'audit'>;
+  readonly tests: TestControls | undefined;
+  /** For an address of `schema.registry.listeners`. */
+  readonly isOnlyRegistry: boolean;
+  /** Undefined on a node that is only a controller. */
+  readonly aboutBroker: BrokerRouteOptions | undefined;
+}
+
+export async function httpApp(options: AppOptions): Promise<FastifyInstance> {
+  const { context, broker, metrics, tests, aboutBroker, https } = options;
+  const { config, clock, logger } = context;
+  const isOtherProtocol = watchOtherProtocols(config, clock, logger);
+  const base: BaseAppOptions = {
+    ...options,
+    refuse(failure, socket) {
+      if (isAnswering(socket) || isOtherProtocol(failure, socket.remoteAddress)) socket.destroy();
+      else refuseBytes(failure, socket);
+    },
+  };
+  const app = newApp(base);
+  https?.watch(app.server);
+  if (options.isOnlyRegistry) serveOtherApp(app, base, { ...schemaRegistry, wants: () => true });
+  else if (aboutBroker !== undefined) {
+    serveOtherApp(app, base, restProxy);
+    if (config.schemaRegistry !== 'off') serveOtherApp(app, base, schemaRegistry);
+  }
+  const isAnswering = watchPipelined(app.server, context.scheduler);
+  if (options.isOnlyRegistry) return app;
+  // First, because its hook closes the connection if a later hook refuses the WebSocket.
+  await acceptWebSockets(app, context);
+  addRules(app, base);
+  const describeApi = openApi(app, config);
+  healthRoutes(app, context, broker);
+  metricsRoutes(app, context, { broker, http: metrics });
+  if (aboutBroker !== undefined) {
+    brokerRoutes(app, context, aboutBroker);
+    topicApis(app, context);
+    adminApis(app, context, aboutBroker);
+  }
+  if (tests !== undefined) testRoutes(app, tests);
+  acceptJsonOfCurl(app, context.scheduler);
+  describeApi();
+  return app;
+}
+
+function topicApis(app: FastifyInstance, context: HttpContext): void {
+  produceRoutes(app, context);
+  transactionRoutes(app, context);
+  consumeRoutes(app, context);
+  topicRoutes(app, context);
+  groupRoutes(app, context);
+  queueRoutes(app, context);
+  streamRoutes(app, context);
+  consoleRoutes(app, context);
+  webSocketRoutes(app, context);
+}
+
+function adminApis(app: FastifyInstance, context: HttpContext, aboutBroker: BrokerRouteOptions): void {
+  clusterRoutes(app, context, aboutBroker);
+  longOperationRoutes(app, context, aboutBroker);
+  shortOperationRoutes(app, context, aboutBroker);
+  configRoutes(app, context);
+  partitionRoutes(app, context);
+  userRoutes(app, context);
+  aclRoutes(app, context);
+  quotaRoutes(app, context);
+}
+
+/**
+ * Handles bytes that are not valid HTTP, are too long or arrive too slowly. They never become a request. The client
+ * gets a problem document, and the connection is closed.
+ */
+const refuseBytes: BaseAppOptions['refuse'] = (failure, socket) => {
+  if (failure.code === 'ECONNRESET' || !socket.writable) return;
+  const status = STATUS_OF_FAILURE[failure.code ?? ''] ?? 400;
+  const told = JSON.stringify(problem(new KafkaError('INVALID_REQUEST', failure.message), status));
+  const head = [
+    `HTTP/1.1 ${status} ${STATUS_CODES[status]}`,
+    `content-type: ${PROBLEM_TYPE}`,
+    `content-length: ${Buffer.byteLength(told)}`,
+    'connection: close',
+  ];
+  socket.end(`${head.join('\r\n')}\r\n\r\n${told}`);
+};
+
+/** Error codes of Node. */
+const STATUS_OF_FAILURE: Readonly<Record<string, number>> = {
+  ERR_HTTP_REQUEST_TIMEOUT: 408,
+  HPE_HEADER_OVERFLOW: 431,
+};

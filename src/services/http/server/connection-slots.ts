@@ -1,0 +1,216 @@
+/**
+ * Decides which connections the HTTP listeners serve (ADR 0079). They pass the same quotas as Kafka connections. A full
+ * listener evicts an idle connection instead of refusing the new one, and no client can keep all connections busy.
+ */
+import type { FastifyInstance, FastifyRequest } from 'fastify';
+import { KafkaError } from '../../../../protocol/errors.ts';
+import { ConnectionQuotas, type ConnectionQuotasOptions } from '../../../broker/network/connection-quotas.ts';
+import type { ConnectionLimits } from '../../../broker/network/limits.ts';
+import { FairEviction } from '../../../common/collections/fair-eviction.ts';
+import { FairPool } from '../../../common/collections/fair-pool.ts';
+import type { Clock, Timer } from '../../../common/platform/clock.ts';
+import { DESCRIPTORS_USED_UP, lastDescriptors } from '../../../common/platform/files/descriptors.ts';
+import { javaAddress, networkOf } from '../../../common/platform/network/ip-address.ts';
+import type { OpenCounts } from '../observability/http-metrics.ts';
+
+type Socket = FastifyRequest['socket'];
+
+/** Both as on Kafka listeners. */
+const HANDSHAKE_TIMEOUT_MS = 10_000;
+const UNAUTHENTICATED_TIMEOUT_MS = 60_000;
+
+/** All HTTP listeners count as one in the quotas. */
+const QUOTA_LISTENER = { name: 'HTTP', host: null, port: 0, securityProtocol: 'PLAINTEXT' } as const;
+
+export interface ConnectionSlotsOptions extends ConnectionQuotasOptions {
+  /** `http.max.connections`, for each listener. */
+  readonly maxConnections: number;
+  readonly counts: OpenCounts;
+  /** The message has no text from the client. */
+  warn(message: string, clientHost: string): void;
+}
+
+interface Listener {
+  open: number;
+  /** Connections without an authenticated request in progress. Probes and TLS handshakes count as idle. */
+  readonly idle: FairEviction<Slot>;
+  /** All other connections, including streams and WebSockets. */
+  readonly busy: FairPool;
+}
+
+interface Slot {
+  /** The TCP connection, also with TLS. */
+  readonly socket: Socket;
+  readonly listener: Listener;
+  readonly ip: string;
+  readonly openedMs: number;
+  readonly handshake: Timer | undefined;
+  /** Idempotent. */
+  free(): void;
+  isAuthenticated: boolean;
+  /** Authenticated requests in progress. */
+  requests: number;
+}
+
+export class ConnectionSlots {
+  readonly #options: ConnectionSlotsOptions;
+  readonly #clock: Clock;
+  readonly #quotas: ConnectionQuotas;
+  /** By `endpointsOf`. Includes connections of WebSockets, which Node's server does not track. */
+  readonly #open = new Map<string, Slot>();
+  /** By TCP socket, and by TLS socket after the handshake. */
+  readonly #slots = new WeakMap<Socket, Slot>();
+
+  constructor(options: ConnectionSlotsOptions) {
+    this.#options = options;
+    this.#clock = options.clock;
+    this.#quotas = new ConnectionQuotas({ ...options, addressThrottleMs: () => 0 });
+    this.updateLimits(options.limits);
+  }
+
+  /** Applies to new connections. `max.connections` and the limits of named listeners are for Kafka listeners only. */
+  updateLimits({ ofListeners: _, ...limits }: ConnectionLimits): void {
+    this.#quotas.limits = { ...limits, maxConnections: Number.POSITIVE_INFINITY };
+  }
+
+  /** From now on the server sees only admitted connections. */
+  guard(server: FastifyInstance['server'], isTls: boolean): void {
+    const { maxConnections, warn } = this.#options;
+    const listener: Listener = { open: 0, idle: new FairEviction(), busy: new FairPool(maxConnections) };
+    const isForFiles = lastDescriptors();
+    const handlers = server.listeners('connection');
+    const serve = (socket: Socket): void => {
+      for (const handler of handlers) handler.call(server, socket);
+    };
+    server.removeAllListeners('connection');
+    server.on('connection', (socket: Socket) => {
+      // A connection arrives twice if it asked for an unsupported upgrade (`other-upgrades.ts`).
+      if (this.#slots.has(socket)) return serve(socket);
+      socket.on('error', () => socket.destroy());
+      if (socket.remoteAddress === undefined) return void socket.destroy();
+      const ip = javaAddress(socket.remoteAddress);
+      const refuse = (reason: string): void => {
+        this.#options.counts.refusedConnections++;
+        warn(`an HTTP connection is refused: ${reason}`, ip);
+        socket.destroy();
+      };
+      if (isForFiles(socket)) return refuse(DESCRIPTORS_USED_UP);
+      // Kafka listeners hold such a connection before they close it. An HTTP client gets its error at once.
+      if (this.#options.addressThrottleMs(ip) > 0)
+        return refuse('the connection_creation_rate of its address is exceeded');
+      const admit = (release: () => void): void => {
+        if (socket.destroyed) release();
+        else if (listener.open < maxConnections || this.#evictFrom(listener)) {
+          this.#add(socket, { listener, ip, isTls }, release);
+          const isPaused = socket.isPaused();
+          serve(socket);
+          if (isPaused) socket.resume();
+        } else {
+          release();
+          refuse(`http.max.connections of ${maxConnections} is reached`);
+        }
+      };
+      this.#quotas.arrive({ ip, admit, refuse }, QUOTA_LISTENER);
+    });
+    server.prependListener('secureConnection', (secured: Socket) => {
+      const slot = this.#slots.get(secured) ?? this.#open.get(endpointsOf(secured));
+      if (slot === undefined) return void secured.destroy();
+      slot.handshake?.cancel();
+      this.#slots.set(secured, slot);
+    });
+  }
+
+  /**
+   * Protects the connection of an authenticated request from eviction, until the returned function is called. Throws
+   * BROKER_NOT_AVAILABLE if the client has its share of the connections already.
+   */
+  occupy(socket: Socket, client: string): () => void {
+    const slot = this.#slots.get(socket);
+    if (slot === undefined || slot.socket.destroyed) return () => {};
+    const { idle, busy } = slot.listener;
+    slot.isAuthenticated = true;
+    // Pipelined requests count one each, since they may be of different users.
+    if (!busy.tryTake(client)) {
+      const message = `${client} has its share of http.max.connections of ${busy.capacity} in use`;
+      throw new KafkaError('BROKER_NOT_AVAILABLE', message);
+    }
+    slot.requests++;
+    idle.delete(slot);
+    return () => {
+      busy.release(client);
+      if (--slot.requests === 0 && !slot.socket.destroyed) idle.add(client, slot);
+    };
+  }
+
+  /** Whether the connection has been open for too long without an authenticated request. */
+  isOverdue(socket: Socket): boolean {
+    const slot = this.#slots.get(socket);
+    return slot?.isAuthenticated === false && this.#clock.monotonic() - slot.openedMs >= UNAUTHENTICATED_TIMEOUT_MS;
+  }
+
+  /** Closes the connections that wait because of a rate limit. */
+  stop(): void {
+    this.#quotas.stop(QUOTA_LISTENER.name);
+  }
+
+  /** Closes connections without a request. Browsers open some in advance. */
+  destroyUnused(): void {
+    for (const { socket } of this.#open.values()) if (socket.bytesRead === 0) socket.destroy();
+  }
+
+  destroyAll(): void {
+    for (const { socket } of this.#open.values()) socket.destroy();
+  }
+
+  #add(
+    socket: Socket,
+    { listener, ip, isTls }: Pick<Slot, 'listener' | 'ip'> & { isTls: boolean },
+    release: () => void,
+  ) {
+    const { counts } = this.#options;
+    const key = endpointsOf(socket);
+    // The system may reuse addresses and ports before Node has reported that the old connection is closed.
+    const stale = this.#open.get(key);
+    stale?.free();
+    const handshake = isTls
+      ? this.#clock.after(HANDSHAKE_TIMEOUT_MS, () =>
+          this.#close(slot, `its TLS handshake took longer than ${HANDSHAKE_TIMEOUT_MS} ms`),
+        )
+      : undefined;
+    const free = (): void => {
+      if (this.#open.get(key) !== slot) return;
+      socket.destroy();
+      handshake?.cancel();
+      this.#open.delete(key);
+      listener.idle.delete(slot);
+      listener.open--;
+      counts.connections = this.#open.size;
+      release();
+    };
+    const openedMs = this.#clock.monotonic();
+    const slot: Slot = { socket, listener, ip, openedMs, handshake, free, isAuthenticated: false, requests: 0 };
+    this.#open.set(key, slot);
+    this.#slots.set(socket, slot);
+    listener.idle.add(networkOf(ip), slot);
+    listener.open++;
+    counts.connections = this.#open.size;
+    socket.once('close', free);
+  }
+
+  #evictFrom({ idle }: Listener): boolean {
+    const victim = idle.victim();
+    if (victim === undefined) return false;
+    this.#close(victim, `http.max.connections of ${this.#options.maxConnections} is reached, and it was idle`);
+    return true;
+  }
+
+  #close(slot: Slot, reason: string): void {
+    this.#options.warn(`an HTTP connection is closed: ${reason}`, slot.ip);
+    slot.free();
+  }
+}
+
+/** Node does not expose the TCP socket below a TLS socket, but both have the same endpoints. */
+function endpointsOf({ remoteAddress, remotePort, localAddress, localPort }: Socket): string {
+  return `${remoteAddress} ${remotePort} ${localAddress} ${localPort}`;
+}

@@ -1,0 +1,74 @@
+import type { FastifyRequest } from 'fastify';
+import type { Broker } from '../../../broker/node/broker.ts';
+import { type Principal, principalName } from '../../../broker/security/principal.ts';
+import type { LocalClient } from '../../../client/local/local-client.ts';
+import { MAX_UNFINISHED } from './pipelined.ts';
+
+type Socket = FastifyRequest['socket'];
+
+/**
+ * A proxy may send requests of many users over one connection. This many local clients are kept for it. It is large
+ * enough that the client of a running request is never the least recently used one.
+ */
+const MAX_CLIENTS = 2 * MAX_UNFINISHED;
+
+/** The local clients of each connection: one for every user. */
+export class Connections {
+  readonly #broker: Partial<Pick<Broker, 'localClient'>>;
+  /** By principal, the least recently used first. */
+  readonly #clients = new WeakMap<Socket, Map<string, LocalClient>>();
+  readonly #maxRecordBytes: number;
+  readonly #outliving = new Set<LocalClient>();
+
+  /** @param maxRecordBytes `http.consume.max.record.bytes`: making JSON of a record holds the event loop */
+  constructor(broker: Partial<Pick<Broker, 'localClient'>>, maxRecordBytes: number) {
+    this.#maxRecordBytes = maxRecordBytes;
+    this.#broker = broker;
+  }
+
+  closeOutliving(): void {
+    for (const client of this.#outliving) void client.close();
+  }
+
+  async outliving<T>(socket: Socket, principal: Principal, serve: (client: LocalClient) => Promise<T>): Promise<T> {
+    const client = this.open(socket, principal);
+    this.#outliving.add(client);
+    try {
+      return await serve(client);
+    } finally {
+      this.#outliving.delete(client);
+      await client.close();
+    }
+  }
+
+  /** Only for routes of brokers. The caller must close the client. */
+  open({ remoteAddress = '127.0.0.1', remotePort = 0 }: Socket, principal: Principal): LocalClient {
+    const client = { clientId: 'http', clientHost: remoteAddress, clientPort: remotePort };
+    return this.#broker.localClient!({ ...client, principal, maxRecordBytes: this.#maxRecordBytes });
+  }
+
+  clientOf(socket: Socket, principal: Principal): LocalClient {
+    const clients = this.#clients.get(socket) ?? this.#begin(socket);
+    const key = `${principal.tokenAuthenticated} ${principalName(principal)}`;
+    const client = clients.get(key) ?? this.open(socket, principal);
+    clients.delete(key);
+    clients.set(key, client);
+    for (const [oldest, left] of clients) {
+      if (clients.size <= MAX_CLIENTS) break;
+      clients.delete(oldest);
+      void left.close();
+    }
+    // The connection may have closed while the request waited for its turn.
+    if (socket.destroyed) void client.close();
+    return client;
+  }
+
+  #begin(socket: Socket): Map<string, LocalClient> {
+    const clients = new Map<string, LocalClient>();
+    this.#clients.set(socket, clients);
+    socket.once('close', () => {
+      for (const client of clients.values()) void client.close();
+    });
+    return clients;
+  }
+}

@@ -1,0 +1,333 @@
+/**
+ * The HTTP server. It is loaded only if `http.listeners` has an address. Requests reach the broker through local
+ * clients, one for each user and connection, so the same checks, limits and ACLs apply as for Kafka clients. A
+ * controller without the broker role serves only its health and its metrics.
+ */
+
+import { setMaxListeners } from 'node:events';
+import type { FastifyInstance, FastifyRequest } from 'fastify';
+import { KafkaError } from '../../../../protocol/errors.ts';
+import type { BrokerConfig } from '../../../broker/config/broker-config.ts';
+import { buildBrokerConfig } from '../../../broker/config/broker-config-builder.ts';
+import type { HttpEndpoint } from '../../../broker/config/listeners/http-listeners.ts';
+import type { Settings } from '../../../broker/config/settings.ts';
+import { SystemTopics } from '../../../broker/config/system-topics.ts';
+import type { Broker } from '../../../broker/node/broker.ts';
+import { connectionLimits, quotaWindows } from '../../../broker/node/config/settings.ts';
+import { principalName } from '../../../broker/security/principal.ts';
+import { poolClient } from '../../../common/collections/fair-pool.ts';
+import { type Clock, SystemClock } from '../../../common/platform/clock.ts';
+import type { Logger } from '../../../common/platform/logging/logger.ts';
+import { RepeatedWarnings } from '../../../common/platform/logging/repeated-warnings.ts';
+import { javaAddress, networkOf } from '../../../common/platform/network/ip-address.ts';
+import type { ListeningPort, Socket } from '../../../common/platform/network/network.ts';
+import type { Tracing } from '../../../common/platform/tracing.ts';
+import type { SchemaRegistry } from '../../schema-registry/registry.ts';
+import { checkMayRead, checkMayWriteTopic } from '../cluster-access.ts';
+import type { HttpContext } from '../context.ts';
+import { Idempotence } from '../idempotence.ts';
+import { HISTORY_REPORT, History } from '../observability/history.ts';
+import { HttpMetrics } from '../observability/http-metrics.ts';
+import { THROTTLED_REPORT, throttledClients } from '../observability/throttled.ts';
+import { OperationRunner } from '../operation-runner.ts';
+import type { UnfinishedProduce } from '../producers.ts';
+import type { TestControls } from '../test-controls.ts';
+import { Admission, type Admitted } from './admission.ts';
+import { httpApp } from './app.ts';
+import { Authentication } from './authentication.ts';
+import { ConnectionSlots } from './connection-slots.ts';
+import { Connections } from './connections.ts';
+import { listen } from './listen.ts';
+import { Origins } from './origins.ts';
+
+/** The parts of a node that HTTP uses. Some only brokers have. */
+type HttpNode = Pick<
+  Broker,
+  | 'metrics'
+  | 'problems'
+  | 'authorizer'
+  | 'audit'
+  | 'settings'
+  | 'onConfigs'
+  | 'credentials'
+  | 'certificates'
+  | 'scheduler'
+  | 'executor'
+  | 'sandbox'
+> &
+  Partial<BrokerParts>;
+type BrokerParts = Pick<
+  Broker,
+  'localClient' | 'quotas' | 'watchActivity' | 'report' | 'advertisedListeners' | 'clusterId'
+>;
+
+function isBroker(node: HttpNode): node is HttpNode & BrokerParts {
+  return node.localClient !== undefined;
+}
+
+export interface HttpServerOptions {
+  readonly config: BrokerConfig;
+  readonly broker: HttpNode;
+  readonly logger: Logger;
+  readonly clock?: Clock;
+  readonly tracing?: Tracing | undefined;
+  /** Served under `/test` if defined. */
+  readonly tests?: TestControls;
+}
+
+/** How long a stop waits for clients to take their answers. */
+const STOP_GRACE_MS = 5_000;
+/** How long a stop waits for the first byte of a connection. */
+const UNUSED_GRACE_MS = 50;
+
+interface Parts {
+  readonly listeners: readonly HttpEndpoint[];
+  readonly schemaRegistryListeners: readonly HttpEndpoint[];
+  readonly apps: readonly FastifyInstance[];
+  readonly otherPorts: readonly ListeningPort[];
+  readonly stopping: AbortController;
+  readonly clock: Clock;
+  readonly metrics: HttpMetrics;
+  readonly connections: Connections;
+  readonly slots: ConnectionSlots;
+  /** Work that continues after its connection has closed. */
+  readonly unfinished: ReadonlySet<Promise<void>>;
+  readonly idempotence: Idempotence<UnfinishedProduce>;
+  readonly resets: readonly (() => Promise<void>)[];
+  readonly unfollow: readonly (() => void)[];
+  readonly history: History | undefined;
+}
+
+export class HttpServer {
+  readonly #parts: Parts;
+  #stopped: Promise<void> | undefined;
+
+  private constructor(parts: Parts) {
+    this.#parts = parts;
+  }
+
+  /** With the ports that were bound. */
+  get listeners(): readonly HttpEndpoint[] {
+    return this.#parts.listeners;
+  }
+
+  /** Those of `schema.registry.listeners`, with the ports that were bound. */
+  get schemaRegistryListeners(): readonly HttpEndpoint[] {
+    return this.#parts.schemaRegistryListeners;
+  }
+
+  /** Serves a paused connection to another port as if it had come to the first listener. */
+  accept(socket: Socket): void {
+    this.#parts.apps[0]!.server.emit('connection', socket);
+  }
+
+  /**
+   * Listens on all addresses of `http.listeners` and `schema.registry.listeners`. If one fails, closes the others and rejects with `HttpListenError`.
+   */
+  static async start({
+    config,
+    broker,
+    logger,
+    clock = new SystemClock(),
+    tracing,
+    tests,
+  }: HttpServerOptions): Promise<HttpServer> {
+    const stopping = new AbortController();
+    // There is a listener for each stream and WebSocket.
+    setMaxListeners(0, stopping.signal);
+    const admission = new Admission({ requests: config.httpMaxInFlightRequests, bytes: config.httpMaxInFlightBytes });
+    const metrics = new HttpMetrics(admission);
+    const connections = new Connections(broker, config.httpConsumeMaxRecordBytes);
+    const endpoints = [...config.httpListeners, ...config.schemaRegistryListeners];
+    const speaksTls = endpoints.some(({ scheme }) => scheme === 'https');
+    const https = speaksTls ? await (await import('./https.ts')).Https.load({ config, broker, logger }) : null;
+    const authentication = new Authentication({ config, broker, https, failures: metrics.failedLogins, clock, logger });
+    const poolClientOf = (request: FastifyRequest): string =>
+      poolClient(
+        principalName(authentication.loginOf(request).principal),
+        networkOf(javaAddress(request.socket.remoteAddress ?? '')),
+      );
+    const admitted = new WeakMap<FastifyRequest, Admitted>();
+    const unfinished = new Set<Promise<void>>();
+    const resets: (() => Promise<void>)[] = [];
+    const idempotence = new Idempotence<UnfinishedProduce>(
+      { maxBytes: config.httpIdempotenceMaxBytes, keepMs: config.httpIdempotenceMs },
+      clock,
+    );
+    let turn = 0;
+    let registry: Promise<SchemaRegistry> | undefined;
+    const context: HttpContext = {
+      config,
+      clock,
+      scheduler: broker.scheduler,
+      executor: broker.executor,
+      sandbox: broker.sandbox,
+      logger,
+      origins: new Origins(config),
+      systemTopics: new SystemTopics(config.schemaRegistryTopic),
+      stopping: stopping.signal,
+      open: metrics.open,
+      loginOf: (request) => authentication.loginOf(request),
+      poolClientOf,
+      clientOf: (request) => connections.clientOf(request.socket, authentication.loginOf(request).principal),
+      newClientOf: (request) => connections.open(request.socket, authentication.loginOf(request).principal),
+      outliving(request, serve) {
+        const work = connections.outliving(request.socket, authentication.loginOf(request).principal, serve);
+        const done = work.then(noted, noted).then(() => void unfinished.delete(done));
+        unfinished.add(done);
+        admitted.get(request)!.keepFor(done);
+        return work;
+      },
+      admit(request, bytes) {
+        const share = admission.admit(poolClientOf(request), bytes);
+        admitted.set(request, share);
+        return share;
+      },
+      admitted: (request) => admitted.get(request)!,
+      checkMayRead: (request, type, name) => checkMayRead(request, context, broker, type, name),
+      checkMayWrite: (request, topic) => checkMayWriteTopic(request, context, broker, topic),
+      schemaRegistry() {
+        registry ??= import('../../schema-registry/load.ts').then(
+          (loaded) => new loaded.SchemaRegistry(config.schemaRegistryTopic, broker.scheduler, broker.sandbox),
+        );
+        return registry;
+      },
+      onReset: (forget) => void resets.push(forget),
+      onStop: (finish) => stopping.signal.addEventListener('abort', () => void unfinished.add(finish())),
+      nextTurn: () => turn++,
+      idempotence,
+      operations: new OperationRunner(),
+    };
+    context.onReset(() => context.operations.stop('the broker was reset'));
+    const warnings = new RepeatedWarnings(clock);
+    const warn = (message: string, clientHost?: string): void =>
+      warnings.warn(message, (leftOut) => logger.warn({ clientHost, leftOut }, message));
+    const onRefused = (reason: Error): void => warn(`an HTTP connection is refused: ${reason.message}`);
+    const limitsOf = (settings: Settings) =>
+      connectionLimits(settings === config.settings ? config : buildBrokerConfig(settings, config.clusterId));
+    const slots = new ConnectionSlots({
+      maxConnections: config.httpMaxConnections,
+      limits: limitsOf(broker.settings),
+      windows: quotaWindows(config).windows,
+      addressThrottleMs: (ip) => broker.quotas?.connectionThrottleMs(ip) ?? 0,
+      counts: metrics.open,
+      clock,
+      warn,
+    });
+    const apps: FastifyInstance[] = [];
+    const otherPorts: ListeningPort[] = [];
+    const listeners: HttpEndpoint[] = [];
+    const schemaRegistryListeners: HttpEndpoint[] = [];
+    const aboutBroker = isBroker(broker)
+      ? {
+          broker,
+          history: new History(broker.watchActivity(), clock),
+          startedMs: clock.now(),
+          httpListeners: listeners,
+        }
+      : undefined;
+    const history = aboutBroker?.history;
+    aboutBroker?.broker.report(HISTORY_REPORT, () => JSON.stringify(history?.columns()));
+    aboutBroker?.broker.report(THROTTLED_REPORT, () => JSON.stringify(throttledClients(aboutBroker.broker.quotas)));
+    const unfollow = [
+      broker.onConfigs({ check: async () => {}, altered: (settings) => slots.updateLimits(limitsOf(settings)) }),
+    ];
+    try {
+      for (const endpoint of endpoints) {
+        const isOnlyRegistry = config.schemaRegistryListeners.includes(endpoint);
+        const app = await httpApp({
+          context,
+          broker,
+          authentication,
+          slots,
+          metrics,
+          tracing,
+          tests,
+          aboutBroker,
+          isOnlyRegistry,
+          https: endpoint.scheme === 'https' ? https : null,
+        });
+        apps.push(app);
+        slots.guard(app.server, endpoint.scheme === 'https');
+        const [bound, key] = isOnlyRegistry
+          ? [schemaRegistryListeners, 'schema.registry.listeners']
+          : [listeners, 'http.listeners'];
+        bound.push(await listen(app, endpoint, otherPorts, onRefused, key));
+      }
+      if (https !== null) unfollow.push(https.follow(apps.map(({ server }) => server)));
+    } catch (failure) {
+      for (const stop of unfollow) stop();
+      slots.stop();
+      history?.close();
+      await Promise.all([...apps, ...otherPorts].map((open) => open.close()));
+      throw failure;
+    }
+    return new HttpServer({
+      listeners,
+      schemaRegistryListeners,
+      apps,
+      otherPorts,
+      stopping,
+      clock,
+      metrics,
+      connections,
+      slots,
+      unfinished,
+      idempotence,
+      resets,
+      unfollow,
+      history,
+    });
+  }
+
+  /** Call it before `Broker.reset`: forgets the state of earlier requests. Connections, streams and WebSockets stay. */
+  async reset(): Promise<void> {
+    this.#parts.idempotence.clear();
+    await Promise.all(this.#parts.resets.map((forget) => forget()));
+  }
+
+  /**
+   * Accepts no more connections, ends streams and waiting requests, and resolves when all requests were answered. May
+   * be called repeatedly.
+   */
+  stop(): Promise<void> {
+    this.#stopped ??= this.#stop();
+    return this.#stopped;
+  }
+
+  /** Closes all connections, as the end of the process would. Running requests get no answer. */
+  async abandon(): Promise<void> {
+    const closed = this.#close();
+    this.#destroyAll();
+    await closed;
+    this.#parts.metrics.close();
+  }
+
+  #destroyAll(): void {
+    this.#parts.slots.destroyAll();
+    this.#parts.connections.closeOutliving();
+  }
+
+  #close(): Promise<unknown> {
+    for (const stop of this.#parts.unfollow) stop();
+    this.#parts.slots.stop();
+    this.#parts.history?.close();
+    this.#parts.stopping.abort(new KafkaError('BROKER_NOT_AVAILABLE', 'the broker is stopping'));
+    return Promise.all([...this.#parts.apps, ...this.#parts.otherPorts].map((open) => open.close()));
+  }
+
+  async #stop(): Promise<void> {
+    const closed = this.#close();
+    // Cut off clients that have not taken their answers.
+    const deadline = this.#parts.clock.after(STOP_GRACE_MS, () => this.#destroyAll());
+    const unused = this.#parts.clock.after(UNUSED_GRACE_MS, () => this.#parts.slots.destroyUnused());
+    await closed;
+    await Promise.all(this.#parts.unfinished);
+    unused.cancel();
+    deadline.cancel();
+    this.#parts.metrics.close();
+  }
+}
+
+/** The caller that awaits the promise handles the failure. */
+function noted(): void {}

@@ -1,0 +1,134 @@
+/**
+ * TLS for `https://` listeners, from `listener.name.https.ssl.…` or `ssl.…`. Reads the certificates at the start and
+ * after each config change. Loaded only for such listeners.
+ */
+import type { ServerOptions } from 'node:https';
+import type { FastifyInstance, FastifyRequest } from 'fastify';
+import { KafkaError } from '../../../../protocol/errors.ts';
+import type { BrokerConfig } from '../../../broker/config/broker-config.ts';
+import { listenerPrefix } from '../../../broker/config/listeners/listener-values.ts';
+import { type SslConfig, sslConfig } from '../../../broker/config/security/ssl-config.ts';
+import type { Settings } from '../../../broker/config/settings.ts';
+import type { Broker } from '../../../broker/node/broker.ts';
+import { listenerTls, principalMapper, warnOfOldCertificates } from '../../../broker/node/config/listener-tls.ts';
+import { subjectName } from '../../../broker/security/distinguished-name.ts';
+import { ANONYMOUS, type Principal } from '../../../broker/security/principal.ts';
+import type { SslPrincipalMapper } from '../../../broker/security/ssl-principal-mapper.ts';
+import { ConfigError } from '../../../common/config/config-error.ts';
+import type { Logger } from '../../../common/platform/logging/logger.ts';
+import { distrustOf, type ListenerTls, serverOptions } from '../../../common/platform/network/tls-front.ts';
+
+const NAME = 'https';
+
+export interface HttpsOptions {
+  readonly config: BrokerConfig;
+  readonly broker: Pick<Broker, 'settings' | 'onConfigs' | 'certificates'>;
+  readonly logger: Logger;
+}
+
+/** Properties that Node adds to a socket after the handshake. */
+type Secured = FastifyRequest['socket'] &
+  Parameters<typeof distrustOf>[0] & { getPeerX509Certificate(): { readonly raw: Buffer } | undefined };
+
+export class Https {
+  readonly #options: HttpsOptions;
+  readonly #mapper: SslPrincipalMapper;
+  readonly #principals = new WeakMap<FastifyRequest['socket'], Principal>();
+  #current: ListenerTls;
+  #reloading: Promise<void> = Promise.resolve();
+
+  private constructor(options: HttpsOptions, mapper: SslPrincipalMapper, tls: ListenerTls) {
+    this.#options = options;
+    this.#mapper = mapper;
+    this.#current = tls;
+  }
+
+  /** Rejects with `ConfigError`. */
+  static async load(options: HttpsOptions): Promise<Https> {
+    const ssl = httpsConfig(options.broker.settings, options.config);
+    const tls = await listenerTls(NAME, ssl);
+    warnOfOldCertificates(options.logger, NAME, tls);
+    options.broker.certificates.track(NAME, tls.cert);
+    return new Https(options, principalMapper(ssl), tls);
+  }
+
+  get serverOptions(): ServerOptions {
+    return serverOptions(this.#current);
+  }
+
+  /** The principal in the client's certificate; undefined without one. */
+  principalOf(socket: FastifyRequest['socket']): Principal | undefined {
+    return this.#principals.get(socket);
+  }
+
+  /** Call it before the server listens. */
+  watch(server: FastifyInstance['server']): void {
+    if (this.#current.clientAuth === 'none') return;
+    server.on('secureConnection', (socket: Secured) => {
+      const certificate = socket.getPeerX509Certificate()?.raw;
+      if (certificate === undefined) return;
+      try {
+        const distrust = distrustOf(socket, this.#current);
+        if (distrust !== undefined) throw new Error(`it is not trusted: ${distrust}`);
+        this.#principals.set(socket, { ...ANONYMOUS, name: this.#mapper.principalOf(subjectName(certificate)) });
+      } catch (err) {
+        this.#options.logger.warn({ err }, "closed a connection to https:// because of the client's certificate");
+        socket.destroy();
+      }
+    });
+  }
+
+  /**
+   * Updates the servers when the certificate changes, until the returned function is called. Config changes with
+   * unusable certificates are refused. If a file becomes unusable later, the old certificate stays in use.
+   */
+  follow(servers: readonly FastifyInstance['server'][]): () => void {
+    return this.#options.broker.onConfigs({
+      check: async (settings) => {
+        try {
+          await this.#changed(settings);
+          // A changed `ssl.client.auth` applies at the next start, which must not fail because of it.
+          await listenerTls(NAME, httpsConfig(settings, this.#options.config));
+        } catch (cause) {
+          if (!(cause instanceof ConfigError)) throw cause;
+          throw new KafkaError('INVALID_REQUEST', cause.message, { cause });
+        }
+      },
+      altered: (settings) => {
+        this.#reloading = this.#reloading.then(() => this.#reload(settings, servers));
+      },
+    });
+  }
+
+  /** A running server keeps asking for client certificates, so it keeps needing a truststore. */
+  #changed(settings: Settings): Promise<ListenerTls> {
+    return listenerTls(NAME, { ...httpsConfig(settings, this.#options.config), clientAuth: this.#current.clientAuth });
+  }
+
+  async #reload(settings: Settings, servers: readonly FastifyInstance['server'][]): Promise<void> {
+    const { logger } = this.#options;
+    try {
+      const tls = await this.#changed(settings);
+      if (JSON.stringify(tls) === JSON.stringify(this.#current)) return;
+      this.#current = tls;
+      this.#options.broker.certificates.track(NAME, tls.cert);
+      for (const server of servers) {
+        if ('setSecureContext' in server && typeof server.setSecureContext === 'function') {
+          server.setSecureContext(this.serverOptions);
+        }
+      }
+      logger.info({}, 'reloaded the certificate of https://');
+    } catch (err) {
+      logger.error({ err }, 'the changed certificate of https:// is invalid; the previous one stays in use');
+    }
+  }
+}
+
+function httpsConfig(settings: Settings, { httpAuthentication: asked }: BrokerConfig): SslConfig {
+  const prefix = listenerPrefix(NAME);
+  const isNamed = [...settings.originals.keys()].some((key) => key.startsWith(prefix));
+  const ssl = sslConfig(settings, isNamed ? NAME : null);
+  // If passwords are used, only the listener's own key enables client certificates, as on SASL listeners.
+  const isAlone = asked === null || asked.takesCertificates;
+  return isAlone || settings.originals.has(`${prefix}ssl.client.auth`) ? ssl : { ...ssl, clientAuth: 'none' };
+}

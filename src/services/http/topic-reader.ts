@@ -1,0 +1,227 @@
+/** Reads a topic from an offset vector on, for `/consume`, server-sent events and WebSockets. */
+
+import { KafkaError } from '../../../protocol/errors.ts';
+import type { FetchedPartition, FetchOptions } from '../../client/fetch.ts';
+import type { LocalClient } from '../../client/local/local-client.ts';
+import type { ConsumedMessage } from '../../client/messages.ts';
+import { EARLIEST, type Isolation, LATEST } from '../../client/offsets.ts';
+import { tooLarge } from '../../client/unpacker.ts';
+import type { Clock } from '../../common/platform/clock.ts';
+import { formatOffsets, parseOffsets } from './offset-vector.ts';
+
+export interface TopicReaderOptions {
+  readonly client: LocalClient;
+  readonly clock: Clock;
+  readonly topic: string;
+  /** The next offset of each partition. */
+  readonly offsets: ReadonlyMap<number, number>;
+  /** The offsets before which to stop. */
+  readonly until?: ReadonlyMap<number, number> | undefined;
+  readonly isolation?: Isolation | undefined;
+  /** Whether to read partitions that are added later, from their start. */
+  readonly followsPartitions?: boolean;
+}
+
+export interface ReadLimits {
+  readonly maxMessages: number;
+  /** The size of stored records. At least one batch is read. */
+  readonly maxBytes: number;
+  /** How long to wait for a first message. */
+  readonly maxWaitMs: number;
+  /** Selects the partition that is read first. */
+  readonly turn: number;
+  readonly signal?: AbortSignal | undefined;
+  /** See `FetchOptions.wants`. */
+  readonly wants?: FetchOptions['wants'];
+}
+
+/** Reads a topic in one direction. */
+export interface MessageReader {
+  /** The position in each partition. */
+  readonly offsets: ReadonlyMap<number, number>;
+  /** The number of messages that `ReadLimits.wants` left out. */
+  readonly leftOut: number;
+  read(limits: ReadLimits): Promise<ConsumedMessage[]>;
+  /** Goes back to before `messages`, the last ones that `read` returned. */
+  unread(messages: readonly ConsumedMessage[]): void;
+  /** Whether there are more messages now. */
+  hasMore(): Promise<boolean>;
+}
+
+/** How often a reader of all partitions checks for new ones. */
+const PARTITIONS_CHECK_MS = 30_000;
+
+export class TopicReader implements MessageReader {
+  leftOut = 0;
+  readonly topic: string;
+  /** The next offset of each partition. */
+  readonly offsets: Map<number, number>;
+  readonly #options: TopicReaderOptions;
+  /** The ends of the partitions at the last read. */
+  readonly #ends = new Map<number, number>();
+  /** Whether the last read found more messages than it returned. */
+  #hasRest = false;
+  #checkedMs: number;
+
+  constructor(options: TopicReaderOptions) {
+    this.#options = options;
+    this.topic = options.topic;
+    this.#checkedMs = options.clock.monotonic();
+    this.offsets = new Map([...options.offsets].sort(([a], [b]) => a - b));
+  }
+
+  /**
+   * Begins at `offset`, see `startingOffsets`.
+   * @param partition numbers separated by commas. Without them, partitions that are added later are read as well.
+   */
+  static async open(
+    { client, clock }: Pick<TopicReaderOptions, 'client' | 'clock'>,
+    topic: string,
+    offset: string,
+    { partition, isolation }: { readonly partition?: string | undefined; readonly isolation: Isolation },
+  ): Promise<TopicReader> {
+    const wanted = partition?.split(',').map(Number);
+    const offsets = await startingOffsets(client, topic, offset, wanted, isolation);
+    return new TopicReader({ client, clock, topic, offsets, isolation, followsPartitions: wanted === undefined });
+  }
+
+  async hasMore(): Promise<boolean> {
+    if (this.#hasRest) return true;
+    const isAtEnd = this.#unfinished().every(([partition, offset]) => offset >= (this.#ends.get(partition) ?? 0));
+    if (isAtEnd) return false;
+    // Perhaps there are only transaction markers.
+    const next = await this.read({ maxMessages: 1, maxBytes: 1, maxWaitMs: 0, turn: 0 }).catch(tooLarge);
+    if (next instanceof KafkaError) return true;
+    this.unread(next);
+    return next.length > 0;
+  }
+
+  unread(messages: readonly ConsumedMessage[]): void {
+    this.#hasRest ||= messages.length > 0;
+    for (const { partition, offset } of messages.toReversed()) this.offsets.set(partition, offset);
+  }
+
+  /**
+   * Reads messages of all partitions. They are in order within a partition and alternate between partitions. Returns
+   * none when the time is over. Rejects with the first partition's error, or the signal's reason.
+   */
+  async read(limits: ReadLimits): Promise<ConsumedMessage[]> {
+    const { client, clock, topic, isolation } = this.#options;
+    const deadlineMs = clock.monotonic() + limits.maxWaitMs;
+    await this.#findNewPartitions();
+    for (;;) {
+      const order = rotated(this.#unfinished(), limits.turn);
+      if (order.length === 0 && this.#options.until !== undefined) {
+        this.#hasRest = false;
+        return [];
+      }
+      const answers = await client.fetch({
+        partitions: order.map(([partition, offset]) => ({ topic, partition, offset })),
+        maxBytes: limits.maxBytes,
+        // One more, to know whether there are more.
+        maxMessages: limits.maxMessages + 1,
+        maxWaitMs: Math.max(0, Math.ceil(deadlineMs - clock.monotonic())),
+        ...(isolation === undefined ? {} : { isolation }),
+        signal: limits.signal,
+        wants: limits.wants,
+      });
+      const fetched = answers.map((answer) => this.#cut(answer));
+      const failed = fetched.find(({ error }) => error !== null);
+      if (failed?.error != null) throw failed.error;
+      const messages = byTurns(
+        fetched.map(({ messages }) => messages),
+        limits.maxMessages,
+      );
+      for (const { partition, offset } of messages) this.offsets.set(partition, offset + 1);
+      let hasMoved = messages.length > 0;
+      this.#hasRest = false;
+      for (const { partition, messages: all, leftOut, nextOffset, endOffset } of fetched) {
+        this.leftOut += leftOut;
+        this.#ends.set(partition, endOffset);
+        const position = this.offsets.get(partition)!;
+        const isAllTaken = all.length === 0 || all.at(-1)!.offset < position;
+        this.#hasRest ||= !isAllTaken;
+        if (!isAllTaken || nextOffset === position) continue;
+        // Skip ranges without messages, such as transaction markers and gaps from compaction.
+        this.offsets.set(partition, nextOffset);
+        hasMoved = true;
+      }
+      if (messages.length > 0 || (!hasMoved && clock.monotonic() >= deadlineMs)) return messages;
+    }
+  }
+
+  /** The next offsets of the partitions that have not reached `until`. */
+  #unfinished(): [partition: number, offset: number][] {
+    const { until } = this.#options;
+    return [...this.offsets].filter(([partition, offset]) => offset < (until?.get(partition) ?? Infinity));
+  }
+
+  /** Without what lies behind `until`. */
+  #cut(fetched: FetchedPartition): FetchedPartition {
+    const end = this.#options.until?.get(fetched.partition) ?? Infinity;
+    if (fetched.nextOffset <= end) return fetched;
+    const messages = fetched.messages.filter(({ offset }) => offset < end);
+    return { ...fetched, messages, nextOffset: end, leftOut: Math.min(fetched.leftOut, end - fetched.fetchOffset) };
+  }
+
+  async #findNewPartitions(): Promise<void> {
+    const { client, clock, topic, followsPartitions } = this.#options;
+    if (followsPartitions !== true || clock.monotonic() - this.#checkedMs < PARTITIONS_CHECK_MS) return;
+    this.#checkedMs = clock.monotonic();
+    const found = await startingOffsets(client, topic, formatOffsets(this.offsets), undefined);
+    for (const [partition, offset] of found) this.offsets.set(partition, offset);
+  }
+}
+
+/**
+ * Resolves a starting position: `earliest`, `latest`, a number for a topic with one partition, or an offset vector.
+ * Partitions missing in a vector were added later and are read from their start. Rejects with
+ * UNKNOWN_TOPIC_OR_PARTITION.
+ */
+export async function startingOffsets(
+  client: LocalClient,
+  topic: string,
+  offset: string,
+  wanted: readonly number[] | undefined,
+  isolation?: Isolation,
+): Promise<Map<number, number>> {
+  const metadata = await client.topicMetadata(topic, { allowAutoTopicCreation: false });
+  const all = metadata.partitions.map(({ partitionIndex }) => partitionIndex).sort((a, b) => a - b);
+  const partitions = wanted ?? all;
+  const missing = partitions.find((partition) => !all.includes(partition));
+  if (missing !== undefined) {
+    throw new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `${topic} has no partition ${missing}; it has ${all.length}`);
+  }
+  if (offset === 'earliest') return client.listOffsets(topic, partitions, EARLIEST);
+  if (offset === 'latest') return client.listOffsets(topic, partitions, LATEST, isolation);
+  if (/^\d{1,16}$/.test(offset) && Number.isSafeInteger(Number(offset))) {
+    if (partitions.length === 1) return new Map([[partitions[0]!, Number(offset)]]);
+    throw new KafkaError('INVALID_REQUEST', `offset ${offset} needs a partition: ${topic} has ${all.length}`);
+  }
+  const known = parseOffsets(offset);
+  const stranger = [...known.keys()].find((partition) => !all.includes(partition));
+  if (stranger !== undefined) {
+    throw new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `${topic} has no partition ${stranger}; it has ${all.length}`);
+  }
+  const others = partitions.filter((partition) => !known.has(partition));
+  const starts = others.length === 0 ? new Map<number, number>() : await client.listOffsets(topic, others, EARLIEST);
+  return new Map(partitions.map((partition) => [partition, known.get(partition) ?? starts.get(partition)!]));
+}
+
+function rotated<T>(items: readonly T[], by: number): T[] {
+  const at = items.length === 0 ? 0 : by % items.length;
+  return [...items.slice(at), ...items.slice(0, at)];
+}
+
+/** Takes items from the lists alternately, up to `max` in all. */
+function byTurns<T>(lists: readonly (readonly T[])[], max: number): T[] {
+  const taken: T[] = [];
+  for (let place = 0, left = lists.filter((list) => list.length > 0); left.length > 0; place++) {
+    for (const list of left) {
+      if (taken.length >= max) return taken;
+      taken.push(list[place]!);
+    }
+    left = left.filter((list) => list.length > place + 1);
+  }
+  return taken;
+}

@@ -1,0 +1,122 @@
+import type { Cluster } from '../../../client/cluster.ts';
+import { type Committer, committedOffsets } from '../../../client/groups/committed-offsets.ts';
+import { GroupMember } from '../../../client/groups/group-member.ts';
+import { isMembershipLost } from '../../../client/groups/member-protocol.ts';
+
+export interface GroupMembershipOptions {
+  readonly cluster: Cluster;
+  readonly groupId: string;
+  readonly topic: string;
+  /** After this time without a heartbeat a classic group removes the member. */
+  readonly sessionTimeoutMs: number;
+  /** Abort it to leave the group. */
+  readonly signal: AbortSignal;
+  /** Called after each rebalance with the partitions that the member has gained, and their committed offsets. */
+  readonly onAssigned: (added: readonly number[], committed: ReadonlyMap<number, number>) => Promise<void>;
+  /** Called before the member loses partitions. Returns their offsets to commit. */
+  readonly onRevoking: (partitions: readonly number[]) => ReadonlyMap<number, number>;
+  /** Called after that. `isCommitted` is false if the group rebalanced before the commit. */
+  readonly onRevoked: (offsets: ReadonlyMap<number, number>, isCommitted: boolean) => void;
+}
+
+/** A member of a consumer group for one topic. It is informed whenever its partitions change. */
+export class GroupMembership {
+  readonly #options: GroupMembershipOptions;
+  readonly #member: GroupMember;
+  #committing: Promise<unknown> = Promise.resolve();
+  /** Ends the wait for the next rebalance. */
+  #wake = (): void => {};
+
+  constructor(options: GroupMembershipOptions) {
+    this.#options = options;
+    const topics = [options.topic];
+    this.#member = new GroupMember(options.cluster, {
+      groupId: options.groupId,
+      topics: async () => topics,
+      sessionTimeoutMs: options.sessionTimeoutMs,
+      onJoinDue: () => this.#wake(),
+    });
+  }
+
+  /** The member in its current generation or epoch. */
+  get committer(): Committer {
+    return this.#member.committer;
+  }
+
+  /** Stays in the group until the signal is aborted, then leaves it. Rejects if it cannot join or stay. */
+  async run(): Promise<void> {
+    const { signal } = this.#options;
+    const stop = (): void => {
+      this.#member.stop();
+      this.#wake();
+    };
+    signal.addEventListener('abort', stop, { once: true });
+    try {
+      let owned: readonly number[] = [];
+      while (!signal.aborted) {
+        owned = await this.#rebalance(owned);
+        await this.#untilJoinIsDue();
+      }
+    } catch (failure) {
+      if (!signal.aborted) throw failure;
+    } finally {
+      signal.removeEventListener('abort', stop);
+      this.#member.stop();
+      // If this fails, the member's session expires.
+      await this.#member.leave().catch(() => {});
+    }
+  }
+
+  /** Gives up the partitions that the member does not keep. Resolves with those that it has then. */
+  async #rebalance(owned: readonly number[]): Promise<number[]> {
+    const { cluster, groupId, topic, signal, onAssigned, onRevoking, onRevoked } = this.#options;
+    const kept = new Set(this.#member.beginJoin().map(({ partition }) => partition));
+    const lost = owned.filter((partition) => !kept.has(partition));
+    if (lost.length > 0) {
+      const offsets = onRevoking(lost);
+      onRevoked(offsets, await this.commit(offsets));
+    }
+    const assigned = (await this.#member.join()).filter((each) => each.topic === topic);
+    signal.throwIfAborted();
+    const added = assigned.filter(({ partition }) => !kept.has(partition));
+    const committed = [...(await committedOffsets(cluster, groupId, added)).values()];
+    await onAssigned(
+      added.map(({ partition }) => partition),
+      new Map(committed.map(({ partition, offset }) => [partition, offset])),
+    );
+    return assigned.map(({ partition }) => partition);
+  }
+
+  /**
+   * Commits offsets of this member's partitions. Returns false if the group has rebalanced without it; the next owner
+   * then reads from the previous commit. Rejects with any other error.
+   */
+  async commit(offsets: ReadonlyMap<number, number>): Promise<boolean> {
+    if (offsets.size === 0) return true;
+    const { topic } = this.#options;
+    const positions = [...offsets].map(([partition, offset]) => ({ topic, partition, offset }));
+    // Commits run one at a time. Otherwise a retried one could overwrite a later one.
+    // Retries for a deleted topic would hold up the stop of the broker.
+    const committed = this.#committing.then(() => this.#member.commit(positions, { passesGone: true }));
+    this.#committing = committed.catch(() => {});
+    try {
+      await committed;
+      return true;
+    } catch (failure) {
+      if (isMembershipLost(failure)) return false;
+      throw failure;
+    }
+  }
+
+  /** Also resolves when the signal is aborted. Rejects if the member cannot stay in the group. */
+  async #untilJoinIsDue(): Promise<void> {
+    for (;;) {
+      const woken = new Promise<void>((resolve) => {
+        this.#wake = resolve;
+      });
+      if (this.#member.failure !== undefined) throw this.#member.failure;
+      if (this.#options.signal.aborted || (await this.#member.isJoinDue())) return;
+      await woken;
+    }
+  }
+}

@@ -1,0 +1,72 @@
+import type { WebSocket } from 'ws';
+import { KafkaError } from '../../../../protocol/errors.ts';
+import type { ProduceOutcome } from '../../../client/delivery.ts';
+import type { LocalClient } from '../../../client/local/local-client.ts';
+import type { Scheduler } from '../../../common/async/scheduler.ts';
+import { problemOf } from '../problem.ts';
+import { produceEach } from '../produce-each.ts';
+import type { Admitted } from '../server/admission.ts';
+import { mapInSlices } from '../sliced-json.ts';
+import { type ProducerFrame, send, type Wire } from './wire.ts';
+
+/** Frames that were read but not answered. Above this limit the socket is not read. */
+const MAX_WAITING = 1000;
+
+export interface ProducerOptions {
+  readonly socket: WebSocket;
+  readonly wire: Wire;
+  readonly client: LocalClient;
+  readonly topic: string;
+  readonly scheduler: Scheduler;
+  /** The size of these frames. */
+  readonly maxBytes: number;
+  /** Reserves memory for these frames. A record without room is refused. */
+  readonly share: Admitted;
+}
+
+/** Produces one record for each frame and answers in order. Records that arrive during a write are written together. */
+export function serveProducer({ socket, wire, client, topic, maxBytes, share, scheduler }: ProducerOptions): void {
+  /** Frames are parsed later, in slices: a single read can hold 10,000 of them. */
+  let waiting: (() => ProducerFrame)[] = [];
+  let waitingBytes = 0;
+  let isWriting = false;
+  socket.on('message', (data: Buffer, isBinary) => {
+    if (socket.readyState !== socket.OPEN) return;
+    if (share.grow(data.length)) {
+      waiting.push(() => wire.readRecord(data, isBinary));
+      waitingBytes += data.length;
+    } else {
+      const { id } = wire.readRecord(data, isBinary);
+      waiting.push(() => ({ id, message: new KafkaError('BROKER_NOT_AVAILABLE', NO_ROOM) }));
+    }
+    if (waiting.length >= MAX_WAITING || waitingBytes >= maxBytes) socket.pause();
+    if (!isWriting) void writeAll();
+  });
+
+  async function writeAll(): Promise<void> {
+    isWriting = true;
+    while (waiting.length > 0 && socket.readyState === socket.OPEN) {
+      const unparsed = waiting;
+      const takenBytes = waitingBytes;
+      waiting = [];
+      waitingBytes = 0;
+      const taken = await mapInSlices(unparsed, (parse) => parse(), scheduler);
+      const records = taken.map(({ message }) => message);
+      const sent: Promise<void>[] = [];
+      const respond = (result: ProduceOutcome | Error, at: number): void => {
+        const { id } = taken[at]!;
+        sent.push(
+          send(socket, result instanceof Error ? wire.refused(id, problemOf(result)) : wire.written(id, result)),
+        );
+      };
+      await mapInSlices(await produceEach(client, topic, records), respond, scheduler);
+      // Continue to read only after the client has taken the answers.
+      await Promise.all(sent);
+      share.shrink(takenBytes);
+      if (socket.isPaused) socket.resume();
+    }
+    isWriting = false;
+  }
+}
+
+const NO_ROOM = 'http.max.in.flight.bytes is reached';

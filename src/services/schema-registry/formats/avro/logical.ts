@@ -1,0 +1,97 @@
+/** Avro's logical types as text that people can read: decimals, dates and timestamps. */
+import { parseDate, parseInstant } from '../../../../client/iso-time.ts';
+import { invalidValue } from '../../errors.ts';
+import { numberOf } from '../json-tree.ts';
+import { exactInteger } from '../scalars.ts';
+import type { AvroType } from './types.ts';
+
+const DAY_MS = 86_400_000;
+/** The digits of a second's fraction. */
+const DIGITS: ReadonlyMap<unknown, number> = new Map([
+  ['timestamp-millis', 3],
+  ['timestamp-micros', 6],
+  ['timestamp-nanos', 9],
+]);
+/** The time to print a number grows faster than its length. */
+const MAX_DECIMAL_BYTES = 64;
+
+/** Avro's specification ignores a logical type on another type than its own. */
+function isDate({ kind, json }: AvroType): boolean {
+  return kind === 'int' && json.get('logicalType') === 'date';
+}
+
+function digitsOf({ kind, json }: AvroType): number | undefined {
+  return kind === 'long' ? DIGITS.get(json.get('logicalType')) : undefined;
+}
+
+/** A date or timestamp in ISO 8601. Undefined for other types, and outside of the years 0 to 9999. */
+export function timeText(type: AvroType, value: bigint): string | undefined {
+  if (isDate(type)) return isoText(Number(value) * DAY_MS)?.slice(0, 10);
+  const digits = digitsOf(type);
+  if (digits === undefined) return undefined;
+  const unit = 10n ** BigInt(digits);
+  const fraction = ((value % unit) + unit) % unit;
+  const whole = isoText(Number((value - fraction) / unit) * 1000);
+  return whole && `${whole.slice(0, 19)}.${String(fraction).padStart(digits, '0')}Z`;
+}
+
+function isoText(ms: number): string | undefined {
+  return ms >= -62_167_219_200_000 && ms < 253_402_300_800_000 ? new Date(ms).toISOString() : undefined;
+}
+
+/** The reverse of `timeText`. Undefined if the day does not exist, or the type would drop digits. */
+export function timeOf(type: AvroType, text: string): bigint | undefined {
+  const days = isDate(type) ? parseDate(text) : undefined;
+  if (days !== undefined) return BigInt(days);
+  const digits = digitsOf(type);
+  const instant = digits === undefined ? undefined : parseInstant(text);
+  if (digits === undefined || instant === undefined || instant.nanos % 10 ** (9 - digits) !== 0) return undefined;
+  return BigInt(instant.seconds) * 10n ** BigInt(digits) + BigInt(instant.nanos / 10 ** (9 - digits));
+}
+
+/** What `timeOf` accepts. Follows "must be". */
+export function timeAdvice(type: AvroType): string | undefined {
+  if (isDate(type)) return 'a date that exists, such as "2024-02-29"';
+  const digits = digitsOf(type);
+  return digits === undefined
+    ? undefined
+    : `a timestamp that exists, such as "2024-02-29T12:00:00Z", with at most ${digits} digits after the point`;
+}
+
+/** The digits after the point; undefined if the type is not a decimal, or is too large to be shown as one. */
+export function scaleOf(type: AvroType): number | undefined {
+  if (type.json.get('logicalType') !== 'decimal') return undefined;
+  if (type.kind === 'fixed' && (type.size === 0 || type.size > MAX_DECIMAL_BYTES)) return undefined;
+  const scale = numberOf(type.json.get('scale')) ?? 0;
+  return Number.isInteger(scale) && scale >= 0 && scale <= 150 ? scale : undefined;
+}
+
+function precisionOf({ json }: AvroType): number {
+  return numberOf(json.get('precision')) ?? Number.POSITIVE_INFINITY;
+}
+
+/**
+ * Throws if `decimalOf` would refuse the number.
+ * @param bytes big-endian two's complement
+ */
+export function decimalText(type: AvroType, bytes: Buffer, scale: number): string {
+  if (bytes.length > MAX_DECIMAL_BYTES) throw invalidValue(`a decimal has more than ${MAX_DECIMAL_BYTES} bytes`);
+  const value = BigInt.asIntN(bytes.length * 8, BigInt(`0x0${bytes.toString('hex')}`));
+  const significant = String(value < 0n ? -value : value);
+  if (significant.length > precisionOf(type)) throw invalidValue('a decimal has more digits than its precision');
+  const digits = significant.padStart(scale + 1, '0');
+  const point = digits.length - scale;
+  return `${value < 0n ? '-' : ''}${digits.slice(0, point)}${scale > 0 ? '.' : ''}${digits.slice(point)}`;
+}
+
+/** Undefined if the text is not a number that the type can hold without rounding. */
+export function decimalOf(type: AvroType, text: string, scale: number): Buffer | undefined {
+  const value = exactInteger(text, scale);
+  if (value === undefined || BigInt.asIntN(MAX_DECIMAL_BYTES * 8, value) !== value) return undefined;
+  let needed = 1;
+  while (BigInt.asIntN(needed * 8, value) !== value) needed++;
+  const size = type.kind === 'fixed' ? type.size : needed;
+  if (needed > size || String(value).replace('-', '').length > precisionOf(type)) return undefined;
+  const hex = BigInt.asUintN(size * 8, value).toString(16);
+  return Buffer.from(hex.padStart(size * 2, '0'), 'hex');
+}

@@ -1,0 +1,104 @@
+/**
+ * The regular expressions of JSON Schema, without the backtracking of JavaScript's own. RE2 matches most of them. For the others,
+ * such as lookarounds, each part of the pattern maps all positions where it may start to all positions where it may end.
+ *
+ * JavaScript's engine must never run a whole pattern, even in the sandbox: its compiler cannot be terminated, can take exponential
+ * time, and ends the process if its stack overflows (ADR 0077).
+ */
+import { compileRe2 } from '../../../../broker/config/re2.ts';
+import { MAX_DEPTH } from '../format.ts';
+
+type Pattern = (text: string) => boolean;
+type Positions = ReadonlySet<number>;
+type Part = (starts: Positions, text: string) => Positions;
+
+const TOKEN =
+  /\\(?:[pPu]\{[^}]*\}|u[dD][89abAB]\w\w\\u\w{4}|u[\da-fA-F]{4}|x[\da-fA-F]{2}|c[a-zA-Z]|.)|\[(?:\\.|[^\\\]])*\]|\((?:\?(?:[:=!]|<[=!]|<[^>]*>))?|(?:[*+?]|\{\d+(?:,\d*)?\})\??|./gsu;
+const QUANTIFIER = /^(?:[*+?]|\{(\d+)(,?)(\d*)\})/;
+const BACKREFERENCE = /^\\[1-9k]/;
+const MAX_LENGTH = 10_000;
+
+/** Undefined if the pattern is invalid, too long, or has a backreference. */
+export function patternOf(source: string): Pattern | undefined {
+  const linear = unlessInvalid(() => compileRe2(source));
+  if (linear !== undefined) return (text) => linear.matcher(text).find();
+  if (source.length > MAX_LENGTH) return undefined;
+  // Unicode mode refuses needless escapes such as `\_`, which Java allows.
+  const flags = ['uy', 'y'].find((each) => unlessInvalid(() => new RegExp(source, each)));
+  const tokens = source.match(TOKEN) ?? [];
+  if (flags === undefined || tokens.some((each) => BACKREFERENCE.test(each))) return undefined;
+  const whole = unlessInvalid(() => alternatives(tokens.reverse(), flags, 0));
+  return whole && ((text) => whole(everywhere(text), text).size > 0);
+}
+
+/** Consumes the tokens of a group and its closing parenthesis. They are in reverse order. */
+function alternatives(tokens: string[], flags: string, depth: number): Part {
+  if (depth > MAX_DEPTH) throw new SyntaxError('the pattern is nested too deeply');
+  const branches: Part[][] = [[]];
+  for (let token = tokens.pop(); token !== undefined && token !== ')'; token = tokens.pop()) {
+    const parts = branches.at(-1)!;
+    if (token === '|') branches.push([]);
+    else if (QUANTIFIER.test(token)) parts.push(repeated(parts.pop()!, token));
+    else if (token.startsWith('(')) parts.push(group(alternatives(tokens, flags, depth + 1), token));
+    else parts.push(atom(new RegExp(token, flags)));
+  }
+  return (starts, text) => {
+    return new Set(branches.flatMap((parts) => [...parts.reduce((at, part) => part(at, text), starts)]));
+  };
+}
+
+/** One character, or an assertion such as `^`. */
+function atom(sticky: RegExp): Part {
+  return (starts, text) => {
+    const ends = new Set<number>();
+    for (const start of starts) {
+      sticky.lastIndex = start;
+      if (sticky.test(text)) ends.add(sticky.lastIndex);
+    }
+    return ends;
+  };
+}
+
+function group(inner: Part, opening: string): Part {
+  const [, behind, sign] = /^\(\?(<?)([=!])$/.exec(opening) ?? [];
+  if (sign === undefined) return inner;
+  return (starts, text) => {
+    const ends = behind ? inner(everywhere(text), text) : undefined;
+    const matchesAt = (at: number): boolean => ends?.has(at) ?? inner(new Set([at]), text).size > 0;
+    return new Set([...starts].filter((at) => matchesAt(at) === (sign === '=')));
+  };
+}
+
+function repeated(inner: Part, quantifier: string): Part {
+  const [symbol, least = symbol === '+' ? 1 : 0, comma, most] = QUANTIFIER.exec(quantifier) ?? [];
+  const max = Number(symbol === '?' ? 1 : comma === '' ? least : most || Number.POSITIVE_INFINITY);
+  return (starts, text) => {
+    let [frontier, count] = [starts, 0];
+    for (; count < Number(least) && frontier.size > 0; count++) frontier = inner(frontier, text);
+    const ends = new Set(frontier);
+    for (; count < max && frontier.size > 0; count++) {
+      frontier = new Set([...inner(frontier, text)].filter((at) => !ends.has(at)));
+      for (const at of frontier) ends.add(at);
+    }
+    return ends;
+  };
+}
+
+function everywhere(text: string): Positions {
+  const positions = new Set([0]);
+  let at = 0;
+  for (const character of text) {
+    at += character.length;
+    positions.add(at);
+  }
+  return positions;
+}
+
+function unlessInvalid<T>(compile: () => T): T | undefined {
+  try {
+    return compile();
+  } catch (failure) {
+    if (failure instanceof SyntaxError) return undefined;
+    throw failure;
+  }
+}

@@ -1,0 +1,70 @@
+/** The types of `google.protobuf` that have a JSON form of their own. */
+import type protobuf from 'protobufjs';
+import { parseInstant } from '../../../../client/iso-time.ts';
+import type { JsonTree } from '../json-tree.ts';
+
+/** A type whose JSON is a string. */
+interface TextType {
+  /** Follows "must be". */
+  readonly advice: string;
+  /** Fields 1, 2 …; undefined for invalid text. */
+  parse(text: string): JsonTree[] | undefined;
+  /** Gets fields 1 and 2 as parsed JSON, if they are set. */
+  print(first: unknown, second: unknown): string;
+}
+
+/** The years 1 to 9999, and 10,000 years. */
+const [MIN_TIMESTAMP_S, MAX_TIMESTAMP_S, MAX_DURATION_S] = [-62_135_596_800, 253_402_300_799, 315_576_000_000];
+
+/** No, three, six or nine digits. */
+const fractionOf = (nanos: number): string => `.${String(nanos).padStart(9, '0')}`.replace(/\.?(000)+$/, '');
+
+export const TEXT_TYPES: ReadonlyMap<string, TextType> = new Map<string, TextType>([
+  [
+    'Timestamp',
+    {
+      advice: 'a timestamp that exists, such as "2024-02-29T12:00:00Z"',
+      parse(text) {
+        const { seconds = Number.NaN, nanos } = parseInstant(text) ?? {};
+        return seconds >= MIN_TIMESTAMP_S && seconds <= MAX_TIMESTAMP_S ? [`${seconds}`, `${nanos}`] : undefined;
+      },
+      print: (seconds = 0, nanos = 0) =>
+        `${new Date(Number(seconds) * 1000).toISOString().slice(0, -5)}${fractionOf(Number(nanos))}Z`,
+    },
+  ],
+  [
+    'Duration',
+    {
+      advice: 'a duration such as "1.5s"',
+      parse(text) {
+        const [, sign = '', seconds, fraction = ''] = /^(-?)(\d{1,12})(?:\.(\d{1,9}))?s$/.exec(text) ?? [];
+        return Number(seconds) <= MAX_DURATION_S ? [sign + seconds, sign + fraction.padEnd(9, '0')] : undefined;
+      },
+      print: (seconds = 0, nanos = 0) =>
+        `${Number(seconds) < 0 || Number(nanos) < 0 ? '-' : ''}${Math.abs(Number(seconds))}${fractionOf(Math.abs(Number(nanos)))}s`,
+    },
+  ],
+  [
+    'FieldMask',
+    {
+      advice: 'paths in lowerCamelCase, separated by commas',
+      parse(text) {
+        if (text.includes('_')) return undefined;
+        return [text === '' ? [] : text.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`).split(',')];
+      },
+      print: (paths = []) => String(paths).replace(/_([a-z])/g, (_all, letter: string) => letter.toUpperCase()),
+    },
+  ],
+]);
+
+/** The types whose JSON is that of their field 1. */
+const WRAPPER = /^(Struct|(List|Double|Float|U?Int32|U?Int64|Bool|String|Bytes)Value)$/;
+
+/** The name of such a type, without its package. Undefined for others. `fullName` would build a long string for each value. */
+export function wellKnownName(type: protobuf.ReflectionObject | null): string | undefined {
+  const google = type?.parent?.parent;
+  if (type?.parent?.name !== 'protobuf' || google?.name !== 'google' || google.parent?.parent !== null)
+    return undefined;
+  const { name } = type;
+  return TEXT_TYPES.has(name) || WRAPPER.test(name) || ['Value', 'NullValue', 'Any'].includes(name) ? name : undefined;
+}

@@ -1,0 +1,134 @@
+/** Collects a schema's references, and has the sandbox parse it. The event loop never holds a parsed schema (ADR 0077). */
+import { KafkaError } from '../../../protocol/errors.ts';
+import { type Sandbox, SandboxError, type Task, type TaskOptions } from '../../common/platform/workers/sandbox.ts';
+import { invalidSchema, RegistryError } from './errors.ts';
+import { MAX_DEPTH, type Source } from './formats/format.ts';
+import type { SchemaContent, SchemaVersion } from './store/records.ts';
+import { type RegistryState, referredSubject } from './store/state.ts';
+import { type IdentityKind, identifySchema, prepareSchema, type SchemaSource } from './tasks.ts';
+
+/** In characters. A topic's default limit for a batch allows no more. */
+const MAX_LENGTH = 1024 * 1024;
+const MAX_LENGTH_WITH_REFERENCES = 2 * MAX_LENGTH;
+const MAX_REFERENCES = 1000;
+
+/** A valid schema that a client has sent. */
+export interface GivenSchema {
+  readonly source: SchemaSource;
+  /** The text to store. */
+  readonly text: string;
+  /** Equal for texts that differ only in their layout. */
+  readonly identity: string;
+}
+
+/** The identities of stored versions. They save a lookup one task per version of its subject. */
+export type Identities = WeakMap<SchemaVersion, Partial<Record<IdentityKind, string>>>;
+
+/** Works on schemas for one client. */
+export class SchemaParser {
+  readonly #sandbox: Sandbox;
+  readonly #options: TaskOptions;
+  readonly #identities: Identities;
+
+  constructor(sandbox: Sandbox, options: TaskOptions, identities: Identities) {
+    this.#sandbox = sandbox;
+    this.#options = options;
+    this.#identities = identities;
+  }
+
+  /**
+   * A schema that a client has sent for a subject. Rejects with INVALID_SCHEMA or SCHEMA_TOO_LARGE.
+   * `isNew` validates it as the subject's next version.
+   */
+  async given(
+    state: RegistryState,
+    subject: string,
+    content: SchemaContent,
+    { isNew, normalize }: { readonly isNew: boolean; readonly normalize: boolean },
+  ): Promise<GivenSchema> {
+    if (content.schema.length > MAX_LENGTH) {
+      throw new RegistryError('SCHEMA_TOO_LARGE', `The schema has more than ${MAX_LENGTH} characters`);
+    }
+    const references = referencesOf(state, subject, content, isNew);
+    const source = { type: content.schemaType, text: content.schema, references };
+    const latest = isNew ? state.versions(subject).at(-1) : undefined;
+    const previous = latest && (await unlessInvalid(() => sourceOf(state, latest)));
+    return { source, ...(await this.run(prepareSchema, { source, normalize, isNew, previous })) };
+  }
+
+  /** Undefined for a version that another registry has accepted and Samsa cannot parse. */
+  async identityOf(state: RegistryState, stored: SchemaVersion, kind: IdentityKind): Promise<string | undefined> {
+    const known = this.#identities.get(stored) ?? {};
+    this.#identities.set(stored, known);
+    const identity =
+      known[kind] ?? (await unlessInvalid(() => this.run(identifySchema, { source: sourceOf(state, stored), kind })));
+    if (identity !== undefined) known[kind] = identity;
+    return identity;
+  }
+
+  /** Rejects with INVALID_SCHEMA if the task exceeds a limit of the sandbox. That verdict is never cached. */
+  async run<Input, Output>(task: Task<Input, Output>, input: Input): Promise<Output> {
+    const attempt = () => this.#sandbox.run(task, input, this.#options);
+    try {
+      return await attempt().catch((failure: unknown) => {
+        // The cached schemas of other clients may have filled the heap. They have ended with their thread.
+        if (failure instanceof SandboxError && failure.code === 'OUT_OF_MEMORY') return attempt();
+        throw failure;
+      });
+    } catch (cause) {
+      if (!(cause instanceof SandboxError)) throw cause;
+      if (cause.code === 'QUEUE_FULL') throw new KafkaError('BROKER_NOT_AVAILABLE', cause.message, { cause });
+      throw invalidSchema(`it is too complex: ${cause.message}`, cause);
+    }
+  }
+}
+
+/** Throws INVALID_SCHEMA. */
+export function sourceOf(state: RegistryState, stored: SchemaVersion): SchemaSource {
+  const references = referencesOf(state, stored.subject, stored, false);
+  return { type: stored.schemaType, text: stored.schema, references };
+}
+
+async function unlessInvalid<T>(work: () => T | Promise<T>): Promise<T | undefined> {
+  try {
+    return await work();
+  } catch (failure) {
+    if (failure instanceof RegistryError) return undefined;
+    throw failure;
+  }
+}
+
+/** @param isNew refuses references to soft-deleted versions */
+function referencesOf(
+  state: RegistryState,
+  subject: string,
+  content: SchemaContent,
+  isNew: boolean,
+): Source['references'] {
+  const found: Source['references'][number][] = [];
+  const names = new Set<string>();
+  let length = content.schema.length;
+  const visit = (referrer: string, { references }: SchemaContent, depth: number): void => {
+    for (const reference of references) {
+      const { name, version } = reference;
+      if (names.has(name)) continue;
+      names.add(name);
+      const target = state.version(referredSubject(reference, referrer), version);
+      if (target === undefined || (target.deleted && isNew && depth === 0)) {
+        throw invalidSchema(
+          `it refers to version ${version} of the subject ${reference.subject}, which does not exist`,
+        );
+      }
+      if (target.schemaType !== content.schemaType)
+        throw invalidSchema(`its reference ${name} is ${target.schemaType}`);
+      length += target.schema.length;
+      if (depth > MAX_DEPTH || names.size > MAX_REFERENCES || length > MAX_LENGTH_WITH_REFERENCES) {
+        throw invalidSchema('its references are too many or too long');
+      }
+      visit(target.subject, target, depth + 1);
+      found.push({ name, text: target.schema });
+    }
+  };
+  visit(subject, content, 0);
+  return found;
+}

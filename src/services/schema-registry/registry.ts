@@ -1,0 +1,290 @@
+/** A schema registry that is compatible with Confluent's. It needs only a client of the cluster. */
+import type { Cluster } from '../../client/cluster.ts';
+import type { Scheduler } from '../../common/async/scheduler.ts';
+import type { Sandbox, TaskOptions } from '../../common/platform/workers/sandbox.ts';
+import { mergedMetadata, mergedRuleSet, readMetadata, readRuleSet, versionIn, withVersion } from './contracts.ts';
+import { invalidSchema, RegistryError } from './errors.ts';
+import { type Candidate, incompatibilities } from './evolution.ts';
+import { type Identities, SchemaParser } from './parser.ts';
+import { inAllContexts, LATEST, subjectNotFound, versionOf } from './queries.ts';
+import { checkWritable, configIn, modeIn, withoutAlias } from './settings.ts';
+import {
+  contextRecord,
+  guidOf,
+  type SchemaContent,
+  type SchemaVersion,
+  schemaKey,
+  schemaRecord,
+  sortedJson,
+} from './store/records.ts';
+import { type RegistryState, referredSubject } from './store/state.ts';
+import { type Decision, SchemaStore } from './store/store.ts';
+import { checkSubject, contextOf, DEFAULT_CONTEXT } from './subjects.ts';
+
+/** A schema as a client sends it. The version of a reference may be `LATEST`. */
+export interface SchemaRequest extends SchemaContent {
+  readonly subject: string;
+  /** The client that the sandbox works for. */
+  readonly owner: string;
+  /** Only for imports. */
+  readonly id?: number | undefined;
+  /** Only for imports. Default: computed from the content. */
+  readonly guid?: string | undefined;
+  /**
+   * Outside of imports it must be the next one, and then the schema gets a new version even if the subject has it. With `LATEST` it
+   * gets one unless it is the newest.
+   */
+  readonly version?: number | undefined;
+  /** Skips the compatibility check. */
+  readonly force: boolean;
+  readonly normalize: boolean;
+}
+
+/** A request with its text as it would be stored. */
+type Prepared = Candidate & SchemaRequest;
+
+/** Messages have 32 bits for it. */
+const MAX_ID = 2 ** 31 - 1;
+/** Changes are serialized, so their tasks must not wait in the queue of one client. */
+const CHANGES_OWNER = 'schema changes';
+
+export class SchemaRegistry {
+  readonly store: SchemaStore;
+  /** Larger keys and values are not converted. */
+  readonly maxValueBytes: number;
+  readonly #scheduler: Scheduler;
+  readonly #sandbox: Sandbox;
+  readonly #identities: Identities = new WeakMap();
+
+  constructor(topic: string, scheduler: Scheduler, sandbox: Sandbox, maxValueBytes = 256 * 1024) {
+    this.maxValueBytes = maxValueBytes;
+    this.#scheduler = scheduler;
+    this.#sandbox = sandbox;
+    this.store = new SchemaStore(topic, scheduler);
+  }
+
+  parser({ owner, timeoutMs }: TaskOptions): SchemaParser {
+    return new SchemaParser(this.#sandbox, { owner, timeoutMs }, this.#identities);
+  }
+
+  /**
+   * Adds a version to a subject, unless it has the schema already. Resolves with the version.
+   * @param checkMayWrite throws before a new schema is compared with others
+   */
+  async register(cluster: Cluster, request: SchemaRequest, checkMayWrite?: () => void): Promise<SchemaVersion> {
+    checkSubject(request.subject);
+    // Producers register their schemas at each start. They do not wait for changes of others, and need no permission to write.
+    const state = await this.store.read(cluster);
+    const known = await this.registered(state, request);
+    if (known !== undefined) return known;
+    checkMayWrite?.();
+    // A dry run, so that a schema that exceeds the sandbox's limits does not delay the changes of others.
+    await state.decide((current) => this.#decide(current, request));
+    return this.store.change(cluster, (current) => this.#decide(current, { ...request, owner: CHANGES_OWNER }));
+  }
+
+  /** The version that makes a registration unnecessary. */
+  async registered(state: RegistryState, request: SchemaRequest): Promise<SchemaVersion | undefined> {
+    return this.#registered(state, await this.#prepare(state, request, false));
+  }
+
+  /** The version of a subject that has a schema. A subject without a context is also looked for in the other contexts. */
+  async lookUp(state: RegistryState, request: SchemaRequest, withDeleted: boolean): Promise<SchemaVersion> {
+    const subject = withoutAlias(state, request.subject);
+    const existing = inAllContexts(state, subject).filter((each) => state.versions(each, withDeleted).length > 0);
+    for (const each of existing) {
+      const prepared = await this.#prepare(state, { ...request, subject: each, id: undefined }, false).catch(
+        (failure: unknown) => {
+          // Its references may exist only in the context that was asked for.
+          if (each === subject || !(failure instanceof RegistryError)) throw failure;
+        },
+      );
+      if (prepared === undefined) continue;
+      const versions = state.versions(each, withDeleted);
+      const found =
+        (await this.#find(state, prepared, versions)) ?? (await this.#find(state, inherit(state, prepared), versions));
+      if (found !== undefined) return found;
+    }
+    throw existing.length === 0 ? subjectNotFound(subject) : new RegistryError('SCHEMA_NOT_FOUND', 'Schema not found');
+  }
+
+  /**
+   * The reasons why a schema could not be registered.
+   * @param version the one to compare with; default: those that the subject's level names
+   */
+  async check(state: RegistryState, request: SchemaRequest, version?: number): Promise<string[]> {
+    const prepared = inherit(state, await this.#prepare(state, request, true));
+    const all = state.versions(prepared.subject);
+    const isAll = version === undefined || (version === LATEST && all.length === 0);
+    return incompatibilities(
+      this.parser(request),
+      state,
+      prepared,
+      isAll ? all : [versionOf(state, prepared.subject, version, false)],
+    );
+  }
+
+  async #decide(state: RegistryState, request: SchemaRequest): Promise<Decision<SchemaVersion>> {
+    const subject = withoutAlias(state, request.subject);
+    checkSubject(subject);
+    checkWritable(state, subject);
+    const isImport = modeIn(state, subject) === 'IMPORT';
+    if (isImport !== (request.id !== undefined)) {
+      const why = isImport
+        ? 'is in import mode, so a schema needs an id'
+        : 'is not in import mode, so a schema cannot have an id';
+      throw new RegistryError('OPERATION_NOT_PERMITTED', `Subject ${subject} ${why}`);
+    }
+    const given = await this.#prepare(state, request, !isImport);
+    const known = await this.#registered(state, given);
+    if (known !== undefined) return { records: [], result: known };
+    const all = state.versions(subject, true);
+    const next = (all.at(-1)?.version ?? 0) + 1;
+    const version = request.version === LATEST ? next : (request.version ?? next);
+    if (!isImport && version !== next) throw invalidSchema(`the next version of ${subject} is ${next}, not ${version}`);
+    const prepared = isImport ? given : numbered(inherit(state, given), version);
+    if (!isImport && !request.force) {
+      const reasons = await incompatibilities(this.parser(request), state, prepared, state.versions(subject));
+      const why = `Schema being registered is incompatible with an earlier schema for subject "${subject}"`;
+      if (reasons.length > 0)
+        throw new RegistryError('INCOMPATIBLE_SCHEMA', `${why}, details: [${reasons.join(', ')}]`);
+    }
+    const context = contextOf(subject);
+    const { id, guid, schemaType, schema, references, metadata, ruleSet } = await this.#identified(state, prepared);
+    const stored = { subject, version, id, guid, schemaType, schema, references, metadata, ruleSet, deleted: false };
+    const replaced = state.version(subject, version);
+    if (id > MAX_ID || version > MAX_ID || (replaced !== undefined && replaced.id !== id)) {
+      throw new RegistryError('OPERATION_NOT_PERMITTED', `Version ${version} of ${subject} cannot have the id ${id}`);
+    }
+    // As in Confluent's registry, a schema that is registered again replaces its soft-deleted version.
+    const outdated = all.filter((each) => each.deleted && each.id === id && each.version < version);
+    const records = [
+      ...(context === DEFAULT_CONTEXT || state.contexts.has(context) ? [] : [contextRecord(context)]),
+      schemaRecord(stored),
+      ...outdated.flatMap((each) => (state.referrersOf(each).length > 0 ? [] : state.tombstones(schemaKey(each)))),
+    ];
+    return { records, result: stored };
+  }
+
+  /** The same content has the same id and GUID in all subjects of a context. */
+  async #identified(
+    state: RegistryState,
+    prepared: Prepared,
+  ): Promise<SchemaContent & Pick<SchemaVersion, 'id' | 'guid'>> {
+    const { subject, id, guid = guidOf(prepared) } = prepared;
+    const context = contextOf(subject);
+    const isSame = (each: SchemaVersion): boolean => isSameContent(each, prepared);
+    if (id === undefined) {
+      const withSameParts = state.versions(subject, true).filter((each) => hasSameParts(each, prepared));
+      const same =
+        state.withGuid(guid).find((each) => contextOf(each.subject) === context && isSame(each)) ??
+        (await this.#find(state, prepared, withSameParts));
+      return same ?? { ...prepared, guid, id: (state.highestIds.get(context) ?? 0) + 1 };
+    }
+    const refuse = (what: string) =>
+      new RegistryError('OPERATION_NOT_PERMITTED', `Overwrite new schema with ${what} is not permitted.`);
+    const withId = state.withId(context, id);
+    if (!withId.every((each) => isSame(each) && (prepared.guid ?? each.guid) === each.guid)) throw refuse(`id ${id}`);
+    if (guid !== guidOf(prepared) && !state.withGuid(guid).every(isSame)) throw refuse(`GUID ${guid}`);
+    return withId[0] ?? { ...prepared, id, guid };
+  }
+
+  async #prepare(state: RegistryState, request: SchemaRequest, isNew: boolean): Promise<Prepared> {
+    const subject = withoutAlias(state, request.subject);
+    const config = configIn(state, subject);
+    // An import must keep the text that its id and GUID stand for.
+    const normalize = (request.normalize || config.normalize === true) && request.id === undefined;
+    // Without a text, only metadata or rules are new.
+    const given = request.schema.trim() === '' ? state.versions(subject).at(-1) : request;
+    if (given === undefined) throw invalidSchema('it is empty');
+    const references = given.references.map((each) => {
+      const latest = each.version === LATEST ? state.versions(referredSubject(each, subject)).at(-1) : undefined;
+      return { ...each, version: latest?.version ?? each.version };
+    });
+    if (normalize) references.sort((a, b) => (a.name < b.name ? -1 : 1));
+    const content = { schemaType: given.schemaType, schema: given.schema, references };
+    const checks = { isNew: isNew && config.validateNewSchemas !== false, normalize };
+    const parsed = await this.parser(request).given(state, subject, content, checks);
+    return { ...request, ...content, subject, normalize, parsed, schema: parsed.text };
+  }
+
+  async #registered(state: RegistryState, prepared: Prepared): Promise<SchemaVersion | undefined> {
+    const { subject, id, guid, version } = prepared;
+    const versions = state.versions(subject);
+    if (id !== undefined) {
+      const isNamed = (each: SchemaVersion): boolean =>
+        each.id === id && (guid ?? each.guid) === each.guid && [undefined, LATEST, each.version].includes(version);
+      return this.#find(state, prepared, versions.filter(isNamed));
+    }
+    const candidates = version === undefined ? versions : version === LATEST ? versions.slice(-1) : [];
+    const found = await this.#find(state, prepared, candidates);
+    // What the config adds, such as a rule that encrypts fields, must not be avoided by matching an older version.
+    const isComplete = found !== undefined && hasSameParts(found, withConfig(state, found));
+    if (isComplete || version !== undefined) return isComplete ? found : undefined;
+    return this.#find(state, inherit(state, prepared), candidates);
+  }
+
+  /** The newest of some versions with this schema. Its text may differ, for instance if another registry has written it. */
+  async #find(
+    state: RegistryState,
+    wanted: Prepared,
+    versions: readonly SchemaVersion[],
+  ): Promise<SchemaVersion | undefined> {
+    const { normalize, parsed, references } = wanted;
+    const exact = versions.findLast((each) => isSameContent(each, wanted));
+    if (exact !== undefined) return exact;
+    const parser = this.parser(wanted);
+    const slices = this.#scheduler.slices().begin();
+    for (const each of versions.toReversed()) {
+      if (slices.isOver) await slices.pause();
+      // Java's serializers send an Avro schema with the definitions of its references.
+      const mayBeResolved = references.length === 0 && each.references.length > 0;
+      if (!matchesParts(mayBeResolved ? { ...each, references } : each, wanted)) continue;
+      const kind = mayBeResolved && each.schemaType === 'AVRO' ? 'resolved' : normalize ? 'normalized' : 'plain';
+      if ((await parser.identityOf(state, each, kind)) === parsed.identity) return each;
+    }
+    return undefined;
+  }
+}
+
+/** Metadata and rules that a request does not have come from the previous version. The config may add some. */
+function inherit(state: RegistryState, prepared: Prepared): Prepared {
+  const previous = state.versions(prepared.subject).at(-1);
+  const { metadata = previous?.metadata, ruleSet = previous?.ruleSet } = prepared;
+  return withConfig(state, { ...prepared, metadata, ruleSet });
+}
+
+function withConfig<T extends SchemaContent & { readonly subject: string }>(state: RegistryState, schema: T): T {
+  const { defaultMetadata, overrideMetadata, defaultRuleSet, overrideRuleSet } = configIn(state, schema.subject);
+  return {
+    ...schema,
+    metadata: mergedMetadata(readMetadata(defaultMetadata), schema.metadata, readMetadata(overrideMetadata)),
+    ruleSet: mergedRuleSet(readRuleSet(defaultRuleSet), schema.ruleSet, readRuleSet(overrideRuleSet)),
+  };
+}
+
+/** Sets `confluent:version` if the request names a version, or if the metadata has this property already. */
+function numbered(prepared: Prepared, version: number): Prepared {
+  if (prepared.version === undefined && versionIn(prepared.metadata) === undefined) return prepared;
+  return { ...prepared, metadata: withVersion(prepared.metadata, version) };
+}
+
+function isSameContent(a: SchemaContent, b: SchemaContent): boolean {
+  return a.schema === b.schema && hasSameParts(a, b);
+}
+
+/** All but the text. */
+function hasSameParts(a: SchemaContent, b: SchemaContent): boolean {
+  const parts = ({ schemaType, references, metadata, ruleSet }: SchemaContent): string =>
+    sortedJson([schemaType, references.map(sortedJson).sort(), metadata, ruleSet]);
+  return parts(a) === parts(b);
+}
+
+/** Like `hasSameParts`, but `confluent:version` only has to agree if the request has it. */
+function matchesParts(stored: SchemaVersion, wanted: SchemaContent): boolean {
+  const [own, asked] = [versionIn(stored.metadata), versionIn(wanted.metadata)];
+  if (own === undefined && asked === undefined) return hasSameParts(stored, wanted);
+  const unnumbered = (schema: SchemaContent) => ({ ...schema, metadata: withVersion(schema.metadata, undefined) });
+  const agrees = asked === undefined || asked === (own ?? String(stored.version));
+  return agrees && hasSameParts(unnumbered(stored), unnumbered(wanted));
+}

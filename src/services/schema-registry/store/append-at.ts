@@ -1,0 +1,64 @@
+/**
+ * Appends records only if nobody else has appended since the caller read the log (ADR 0055). The producer id of a batch is
+ * derived from the offset where the writer expects it. Writers that have read the same log therefore use the same id and
+ * sequence, and the leader writes only the first batch, as with the retries of any idempotent producer.
+ */
+import { ErrorCode } from '../../../../protocol/errors.ts';
+import { buildBatch } from '../../../../protocol/records/builder.ts';
+import { produceRequest, produceResponse } from '../../../../protocol/schema/00-produce.ts';
+import type { Cluster, TopicPartition } from '../../../client/cluster.ts';
+import { throwIfFailed } from '../../../client/errors.ts';
+import { type FetchedPartition, Fetcher } from '../../../client/fetch.ts';
+import { toRecord } from '../../../client/messages.ts';
+import { groupByLeader } from '../../../client/offsets.ts';
+import type { StoreRecord } from './records.ts';
+
+const PRODUCE = [produceRequest, produceResponse] as const;
+/** The last version that identifies topics by name. */
+const PRODUCE_VERSION = 12;
+const TIMEOUT_MS = 10_000;
+/** Controllers count producer ids from 0, and never get here. */
+const FIRST_PRODUCER_ID = 2 ** 52;
+const FETCH_BYTES = 128 * 1024;
+
+/** Resolves with false if another writer was first. Call it again with the same arguments after a temporary error. */
+export async function appendAt(
+  cluster: Cluster,
+  place: TopicPartition,
+  offset: number,
+  records: readonly StoreRecord[],
+): Promise<boolean> {
+  const { byLeader, leaderless } = await groupByLeader(cluster, [place]);
+  const [leader] = byLeader.keys();
+  if (leader === undefined) throw leaderless.get(place);
+  const nowMs = cluster.ports.clock.now();
+  const batch = buildBatch(
+    records.map((record) => toRecord(record, nowMs)),
+    { producerId: FIRST_PRODUCER_ID + offset, producerEpoch: 0, baseSequence: 0 },
+  );
+  const topicData = [{ name: place.topic, partitionData: [{ index: place.partition, records: batch }] }];
+  const body = { transactionalId: null, acks: -1, timeoutMs: TIMEOUT_MS, topicData };
+  const { responses } = await cluster.toLeader(leader, [place], PRODUCE, body, { maxVersion: PRODUCE_VERSION });
+  const answer = responses[0]!.partitionResponses[0]!;
+  // The other writer's batch has another number of records.
+  if (answer.errorCode === ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER) return false;
+  if (answer.errorCode !== ErrorCode.NONE) cluster.forgetLeader(place.topic, place.partition);
+  throwIfFailed(answer, `Produce to ${place.topic}`);
+  // The leader acknowledges a duplicate with the offset of the original, so only the log tells whose batch it has.
+  for (let at = 0; at < records.length; ) {
+    const { messages } = await readFrom(cluster, place, answer.baseOffset + at);
+    if (messages.length === 0) return false;
+    for (const found of messages.slice(0, records.length - at)) {
+      const { key, value } = records[at++]!;
+      if (found.key?.toString() !== key || (found.value?.toString() ?? null) !== value) return false;
+    }
+  }
+  return true;
+}
+
+/** Records from an offset on, without waiting. They may end inside a batch. Rejects with the partition's error. */
+export async function readFrom(cluster: Cluster, place: TopicPartition, offset: number): Promise<FetchedPartition> {
+  const [fetched] = await new Fetcher(cluster).fetch({ partitions: [{ ...place, offset }], maxBytes: FETCH_BYTES });
+  if (fetched!.error !== null) throw fetched!.error;
+  return fetched!;
+}

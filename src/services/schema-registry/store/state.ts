@@ -1,0 +1,223 @@
+/** The content of `_schemas` in memory. It changes only in `apply`, so every broker has the same at the same offset. */
+
+import { type IntegerKey, integerKey, MAX_KEY_LENGTH, textKey } from '../../../common/collections/safe-keys.ts';
+import { parseUntrustedJson } from '../../../common/collections/untrusted-json.ts';
+import { RegistryError } from '../errors.ts';
+import { isObject, type JsonObject } from '../json-objects.ts';
+import { contextOf, DEFAULT_CONTEXT, qualified, scopeMatcher } from '../subjects.ts';
+import {
+  contextKey,
+  isInteger,
+  type Reference,
+  readSchemaValue,
+  type SchemaVersion,
+  type StoreRecord,
+  schemaKey,
+  subjectKey,
+} from './records.ts';
+
+export class RegistryState {
+  /** By subject. A context has the name `:.context:`, the default context the empty name. */
+  readonly configs = new Map<string, JsonObject>();
+  readonly modes = new Map<string, string>();
+  /** All but the default context. */
+  readonly contexts = new Set<string>();
+  /** By context. */
+  readonly highestIds = new Map<string, number>();
+  readonly #subjects = new Map<string, Map<IntegerKey, SchemaVersion>>();
+  readonly #byId = new Index<SchemaVersion>();
+  readonly #byGuid = new Index<SchemaVersion>();
+  readonly #byReference = new Index<SchemaVersion>();
+  /** Keys that another registry has spelt differently, by our spelling. */
+  readonly #spellings = new Index<string>();
+  #appliedRecords = 0;
+
+  /**
+   * Runs a decision that reads this state across an `await`. If a record was applied meanwhile, the decision may have mixed two
+   * states, so its result or rejection is discarded and this resolves with undefined. Failures with an outside cause, such as a
+   * sandbox timeout, are always thrown.
+   */
+  async decide<T>(decision: (state: RegistryState) => T | Promise<T>): Promise<T | undefined> {
+    const before = this.#appliedRecords;
+    try {
+      const result = await decision(this);
+      return this.#appliedRecords === before ? result : undefined;
+    } catch (failure) {
+      const dependsOnState = failure instanceof RegistryError && failure.cause === undefined;
+      if (dependsOnState && this.#appliedRecords !== before) return undefined;
+      throw failure;
+    }
+  }
+
+  /** Includes subjects whose versions are all soft-deleted. */
+  subjects(): string[] {
+    return [...this.#subjects.keys()].sort();
+  }
+
+  /** The oldest first. */
+  versions(subject: string, withDeleted = false): SchemaVersion[] {
+    const all = [...(this.#subjects.get(subject)?.values() ?? [])];
+    return all.filter(({ deleted }) => withDeleted || !deleted).sort((a, b) => a.version - b.version);
+  }
+
+  /** Also if it is soft-deleted, as in all the following. */
+  version(subject: string, version: number): SchemaVersion | undefined {
+    return this.#subjects.get(subject)?.get(integerKey(version));
+  }
+
+  withId(context: string, id: number): SchemaVersion[] {
+    return this.#byId.get(`${id} ${context}`);
+  }
+
+  /** Of all contexts. */
+  withGuid(guid: string): SchemaVersion[] {
+    return this.#byGuid.get(guid);
+  }
+
+  referrersOf({ subject, version }: SchemaVersion): SchemaVersion[] {
+    return this.#byReference.get(`${version} ${subject}`);
+  }
+
+  /** The records that delete a key. A record with another spelling would outlive our tombstone, so it gets its own. */
+  tombstones(key: string): StoreRecord[] {
+    return [...this.#spellings.get(key), key].map((each) => ({ key: each, value: null }));
+  }
+
+  /** Skips records that it does not understand, as other registries do. */
+  apply({ key: keyText, value: valueText }: StoreRecord, timestampMs: number): void {
+    // Keys, and the subjects in them, become keys of maps. No registry accepts a subject of this length.
+    if (keyText.length > MAX_KEY_LENGTH) return;
+    const key = parseObject(keyText);
+    // Karapace deletes with an empty value.
+    const value = valueText === null || valueText === '' ? null : parseObject(valueText);
+    if (key === undefined || value === undefined) return;
+    this.#appliedRecords++;
+    const ours = this.#apply(key, value, timestampMs);
+    if (ours === undefined || ours === keyText) return;
+    if (value === null) this.#spellings.delete(ours, keyText);
+    else this.#spellings.add(ours, keyText);
+  }
+
+  /** Returns our spelling of keys that can be deleted. */
+  #apply(key: JsonObject, value: JsonObject | null, timestampMs: number): string | undefined {
+    const subject = typeof key.subject === 'string' ? qualified(key.subject) : '';
+    switch (key.keytype) {
+      case 'SCHEMA': {
+        if (!isInteger(key.version)) return undefined;
+        const stored = value && readSchemaValue(subject, key.version, value);
+        if (stored === null) this.#remove(subject, key.version);
+        else if (stored !== undefined) this.#put({ ...stored, timestampMs });
+        return schemaKey({ subject, version: key.version });
+      }
+      case 'CONFIG':
+        if (value === null) this.configs.delete(subject);
+        else this.configs.set(subject, withoutEmpty(value));
+        return subjectKey('CONFIG', subject);
+      case 'MODE':
+        if (typeof value?.mode === 'string') this.modes.set(subject, value.mode);
+        else this.modes.delete(subject);
+        return subjectKey('MODE', subject);
+      case 'CONTEXT':
+        if (typeof key.context !== 'string') return undefined;
+        if (value === null) this.contexts.delete(key.context);
+        else if (key.context !== DEFAULT_CONTEXT) this.contexts.add(key.context);
+        return contextKey(key.context);
+      case 'DELETE_SUBJECT':
+        if (isInteger(value?.version)) this.#deleteUpTo(subject, value.version);
+        return undefined;
+      case 'CLEAR_SUBJECT':
+        if (value !== null) this.#clearDeleted(subject);
+        return undefined;
+      case 'NOOP':
+        for (const [context, id] of Object.entries(isObject(value?.highestIds) ? value.highestIds : {})) {
+          if (isInteger(id)) this.#noteId(context, id);
+        }
+        return undefined;
+      default:
+        return undefined;
+    }
+  }
+
+  #deleteUpTo(subject: string, last: number): void {
+    for (const each of this.versions(subject)) if (each.version <= last) this.#put({ ...each, deleted: true });
+  }
+
+  #clearDeleted(scope: string): void {
+    for (const subject of this.subjectsIn(scope)) {
+      for (const { version, deleted } of this.versions(subject, true)) if (deleted) this.#remove(subject, version);
+    }
+  }
+
+  /** @param scope a subject, or the name of a context as in `configs` */
+  subjectsIn(scope: string): string[] {
+    return this.subjects().filter(scopeMatcher(scope));
+  }
+
+  #put(stored: SchemaVersion): void {
+    const { subject, version, id } = stored;
+    this.#remove(subject, version);
+    this.#subjects.set(subject, (this.#subjects.get(subject) ?? new Map()).set(integerKey(version), stored));
+    for (const [index, key] of this.#entriesOf(stored)) index.add(key, stored);
+    this.#noteId(contextOf(subject), id);
+  }
+
+  #remove(subject: string, version: number): void {
+    const versions = this.#subjects.get(subject);
+    const stored = versions?.get(integerKey(version));
+    if (versions === undefined || stored === undefined) return;
+    versions.delete(integerKey(version));
+    if (versions.size === 0) this.#subjects.delete(subject);
+    for (const [index, key] of this.#entriesOf(stored)) index.delete(key, stored);
+  }
+
+  *#entriesOf({ subject, id, guid, references }: SchemaVersion): Generator<[Index<SchemaVersion>, string]> {
+    yield [this.#byId, `${id} ${contextOf(subject)}`];
+    yield [this.#byGuid, guid];
+    for (const each of references) yield [this.#byReference, `${each.version} ${referredSubject(each, subject)}`];
+  }
+
+  #noteId(context: string, id: number): void {
+    this.highestIds.set(context, Math.max(id, this.highestIds.get(context) ?? 0));
+  }
+}
+
+/** A reference without a context is in that of the schema that has it. */
+export function referredSubject(reference: Reference, referrer: string): string {
+  return qualified(reference.subject, contextOf(referrer));
+}
+
+class Index<T> {
+  readonly #sets = new Map<string, Set<T>>();
+
+  get(key: string): T[] {
+    return [...(this.#sets.get(textKey(key)) ?? [])];
+  }
+
+  add(key: string, value: T): void {
+    this.#sets.set(textKey(key), (this.#sets.get(textKey(key)) ?? new Set<T>()).add(value));
+  }
+
+  delete(key: string, value: T): void {
+    const set = this.#sets.get(textKey(key));
+    if (set?.delete(value) === true && set.size === 0) this.#sets.delete(textKey(key));
+  }
+}
+
+function parseObject(text: string): JsonObject | undefined {
+  try {
+    const value: unknown = parseUntrustedJson(text);
+    // Throws for a value that is nested too deeply to be part of an answer.
+    JSON.stringify(value);
+    return isObject(value) ? value : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+const NOT_SETTINGS = ['subject', 'offset', 'ts'];
+
+function withoutEmpty(config: JsonObject): JsonObject {
+  return Object.fromEntries(
+    Object.entries(config).filter(([key, each]) => each !== null && !NOT_SETTINGS.includes(key)),
+  );
+}

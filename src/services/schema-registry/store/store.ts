@@ -1,0 +1,187 @@
+/**
+ * Keeps a copy of `_schemas` in memory. Every call first reads the topic to its end, with the caller's client. So callers see all
+ * earlier changes, whichever broker made them, and the topic's ACLs and the caller's quotas apply. There is no elected writer:
+ * `append-at.ts` lets one of several simultaneous changes through, and the others are decided again.
+ */
+import { KafkaError } from '../../../../protocol/errors.ts';
+import { type Cluster, mayPass, type TopicPartition } from '../../../client/cluster.ts';
+import { EARLIEST, LATEST, listOffsetsOnce, partitionName } from '../../../client/offsets.ts';
+import type { Scheduler } from '../../../common/async/scheduler.ts';
+import { appendAt, readFrom } from './append-at.ts';
+import type { StoreRecord } from './records.ts';
+import { RegistryState } from './state.ts';
+import { checkCompacted, createTopic, topicIdOf, untilKnownEverywhere } from './topic.ts';
+
+/** Longer than the election of a leader, shorter than the time-outs of Confluent's clients. */
+const PATIENCE_MS = 20_000;
+
+/** The outcome of a request: records to append, and the answer once they are committed. */
+export interface Decision<T> {
+  readonly records: readonly StoreRecord[];
+  readonly result: T;
+}
+
+interface Copy {
+  readonly topicId: string;
+  readonly state: RegistryState;
+  /** The next offset to read. Always the beginning of a batch. */
+  offset: number;
+  /** Whether the topic is known to keep its records. */
+  isChecked: boolean;
+}
+
+export class SchemaStore {
+  readonly #place: TopicPartition;
+  readonly #scheduler: Scheduler;
+  #copy: Copy | undefined;
+  /** Never rejects. */
+  #loading: Promise<unknown> | undefined;
+  /** The last change through this store. Never rejects. */
+  #changing: Promise<unknown> = Promise.resolve();
+
+  constructor(topic: string, scheduler: Scheduler) {
+    this.#place = { topic, partition: 0 };
+    this.#scheduler = scheduler;
+  }
+
+  /**
+   * The state with all changes that were acknowledged before the call. Empty if the topic does not exist.
+   * @param suffices whether an older state will do while the topic has no leader
+   */
+  read(
+    cluster: Cluster,
+    suffices: (state: RegistryState) => boolean = () => false,
+    patienceMs = PATIENCE_MS,
+  ): Promise<RegistryState> {
+    return retryingUnlessThrottled(
+      cluster,
+      async () => {
+        const topicId = await topicIdOf(cluster, this.#place.topic);
+        if (topicId === null) return new RegistryState();
+        try {
+          return (await this.#catchUp(cluster, topicId)).state;
+        } catch (failure) {
+          const copy = this.#copy;
+          if (mayPass(failure) && copy?.topicId === topicId && suffices(copy.state)) return copy.state;
+          throw failure;
+        }
+      },
+      patienceMs,
+    );
+  }
+
+  /** Appends the records of a decision, and creates the topic for the first ones. `decide` may be called several times. */
+  change<T>(cluster: Cluster, decide: (state: RegistryState) => Decision<T> | Promise<Decision<T>>): Promise<T> {
+    const { clock } = cluster.ports;
+    const { topic } = this.#place;
+    const endMs = clock.monotonic() + PATIENCE_MS;
+    const retrying = <R>(work: () => Promise<R>): Promise<R> =>
+      retryingUnlessThrottled(cluster, work, endMs - clock.monotonic());
+    const changed = this.#changing.then(async () => {
+      while (clock.monotonic() < endMs) {
+        const copy = await retrying(async () => {
+          const topicId = await topicIdOf(cluster, this.#place.topic);
+          return topicId === null ? undefined : this.#catchUp(cluster, topicId);
+        });
+        const offset = copy?.offset ?? 0;
+        const decision = await (copy?.state ?? new RegistryState()).decide(decide);
+        if (decision === undefined) continue;
+        const { records, result } = decision;
+        if (records.length === 0) return result;
+        if (copy === undefined) await retrying(() => createTopic(cluster, topic));
+        else {
+          copy.isChecked ||= await retrying(() => checkCompacted(cluster, topic));
+          if (offset === 0) await untilKnownEverywhere(cluster, topic);
+          const isCurrent = copy === this.#copy && copy.offset === offset;
+          if (isCurrent && (await retrying(() => appendAt(cluster, this.#place, offset, records)))) return result;
+        }
+        await this.#scheduler.slices().pause();
+      }
+      throw new KafkaError('REQUEST_TIMED_OUT', `other changes of ${topic} were first; try again`);
+    });
+    this.#changing = changed.catch(() => {});
+    return changed;
+  }
+
+  async #catchUp(cluster: Cluster, topicId: string): Promise<Copy> {
+    const [known, knownOffset] = [this.#copy, this.#copy?.offset ?? 0];
+    // Unlike Fetch, ListOffsets fails until a new leader knows what is committed (KIP-207).
+    const end = await this.#offset(cluster, LATEST);
+    // The topic was created again, or has lost records in an unclean election.
+    if (known !== undefined && (known.topicId !== topicId || end < knownOffset)) this.#drop(known);
+    for (;;) {
+      const copy = this.#copy;
+      if (copy === undefined) await this.#load(cluster, topicId, end);
+      else if (copy.topicId !== topicId) throw new KafkaError('UNKNOWN_TOPIC_ID', 'the topic was created again');
+      else if (copy.offset >= end) return copy;
+      else await this.#follow(cluster, copy);
+    }
+  }
+
+  async #follow(cluster: Cluster, copy: Copy): Promise<void> {
+    try {
+      // Compaction has removed records that this copy has not seen. Tombstones may have been among them.
+      if (!(await this.#readMore(cluster, copy, false))) this.#drop(copy);
+    } catch (failure) {
+      if (!(failure instanceof KafkaError && failure.error === 'OFFSET_OUT_OF_RANGE')) throw failure;
+      this.#drop(copy);
+      throw new KafkaError('OFFSET_NOT_AVAILABLE', failure.message, { cause: failure });
+    }
+  }
+
+  #drop(copy: Copy): void {
+    if (this.#copy === copy) this.#copy = undefined;
+  }
+
+  /** Reads the topic from its start, or waits for the caller that does. */
+  async #load(cluster: Cluster, topicId: string, end: number): Promise<void> {
+    if (this.#loading !== undefined) return void (await this.#loading);
+    const load = async (): Promise<void> => {
+      const offset = await this.#offset(cluster, EARLIEST);
+      const copy = { topicId, state: new RegistryState(), offset, isChecked: false };
+      while (copy.offset < end) await this.#readMore(cluster, copy, true);
+      this.#copy = copy;
+    };
+    const loaded = load().finally(() => {
+      this.#loading = undefined;
+    });
+    this.#loading = loaded.catch(() => {});
+    await loaded;
+  }
+
+  /** Returns false, and applies nothing, at a gap in the offsets that is not allowed. */
+  async #readMore(cluster: Cluster, copy: Copy, allowsGaps: boolean): Promise<boolean> {
+    const { offset } = copy;
+    const { messages, nextOffset } = await readFrom(cluster, this.#place, offset);
+    if (nextOffset === offset) throw new KafkaError('OFFSET_NOT_AVAILABLE', 'the new leader is catching up');
+    await this.#scheduler.slices().pause();
+    // Another caller was faster.
+    if (copy.offset !== offset) return true;
+    if (!allowsGaps && messages.length !== nextOffset - offset) return false;
+    for (const { key, value, timestamp } of messages) {
+      if (key !== null) copy.state.apply({ key: key.toString(), value: value?.toString() ?? null }, timestamp);
+    }
+    copy.offset = nextOffset;
+    return true;
+  }
+
+  async #offset(cluster: Cluster, timestamp: number): Promise<number> {
+    const { found, failure } = await listOffsetsOnce(cluster, [this.#place], timestamp);
+    if (failure !== undefined) throw failure;
+    return found.get(partitionName(this.#place))!;
+  }
+}
+
+/** A user who is far above a quota gets that error at once. */
+async function retryingUnlessThrottled<T>(cluster: Cluster, work: () => Promise<T>, patienceMs: number): Promise<T> {
+  const outcome = await cluster.retrying(async () => {
+    try {
+      return { result: await work() };
+    } catch (failure) {
+      if (failure instanceof KafkaError && failure.error === 'THROTTLING_QUOTA_EXCEEDED') return failure;
+      throw failure;
+    }
+  }, patienceMs);
+  if (outcome instanceof KafkaError) throw outcome;
+  return outcome.result;
+}

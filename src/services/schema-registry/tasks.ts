@@ -1,0 +1,201 @@
+/**
+ * All work on schemas and their values, as tasks of the sandbox (ADR 0077). Inputs and outputs are plain data, and every output is
+ * bounded in size, because the event loop has to copy it.
+ */
+import { createHash } from 'node:crypto';
+import type { Task } from '../../common/platform/workers/sandbox.ts';
+import type { TaskCache } from '../../common/platform/workers/task-cache.ts';
+import { invalidSchema, messageOf, RegistryError } from './errors.ts';
+import { parseAvro } from './formats/avro/avro.ts';
+import { type Incompatibility, type ParsedSchema, type Source, ValueTooLargeError } from './formats/format.ts';
+import { parseJsonSchema } from './formats/json/json.ts';
+import { parseProtobuf } from './formats/protobuf/protobuf.ts';
+import { exactText } from './formats/scalars.ts';
+
+const FORMATS = new Map([
+  ['JSON', parseJsonSchema],
+  ['PROTOBUF', parseProtobuf],
+  ['AVRO', parseAvro],
+]);
+export const SCHEMA_TYPES = [...FORMATS.keys()];
+
+/** Printing can repeat a long namespace for each use of a type. */
+const MAX_PRINTED_LENGTH = 4 * 1024 * 1024;
+const MAX_MESSAGE_LENGTH = 4096;
+/** The approximate memory of a parsed schema, per character of its source. */
+const BYTES_PER_CHARACTER = 20;
+
+/** A schema with all schemas that it refers to. */
+export interface SchemaSource extends Pick<Source, 'text' | 'references'> {
+  readonly type: string;
+}
+
+/** How to compute an identity. `resolved` includes the definitions of an Avro schema's references. */
+export type IdentityKind = 'plain' | 'normalized' | 'resolved';
+
+export interface DecodedValue {
+  /** JSON. */
+  readonly text: string;
+  /** The full name of a Protobuf message. */
+  readonly message: string | undefined;
+}
+
+export interface EncodeFailure {
+  readonly index: number;
+  readonly kind: 'notJson' | 'tooLarge' | 'misfit';
+  readonly why: string;
+}
+
+interface PrepareInput {
+  readonly source: SchemaSource;
+  readonly normalize: boolean;
+  /** Validates it as a subject's next version. */
+  readonly isNew: boolean;
+  /** Its flaws are tolerated. Otherwise a subject that another registry has accepted could never get another version. */
+  readonly previous: SchemaSource | undefined;
+}
+
+/** Returns the text to store and its identity. */
+export const prepareSchema = task('prepare', ({ source, normalize, isNew, previous }: PrepareInput, cache) => {
+  const tolerated = (): string[] => {
+    try {
+      return (previous && parsed(previous, cache).flaws?.()) ?? [];
+    } catch {
+      // Samsa cannot parse the previous version.
+      return [];
+    }
+  };
+  const schema = isNew ? parse(source, { isNew, tolerated }) : parsed(source, cache);
+  const { text, identity } = normalize ? schema.normalized() : schema;
+  return { text: printed(text), identity: digest(identity) };
+});
+
+export const identifySchema = task('identify', (input: { source: SchemaSource; kind: IdentityKind }, cache) => {
+  const schema = parsed(input.source, cache);
+  if (input.kind === 'resolved' && schema.resolved) return digest(schema.resolved(true));
+  return digest((input.kind === 'plain' ? schema : schema.normalized()).identity);
+});
+
+/** Undefined if the schema's type has no such format. */
+export const formatSchema = task(
+  'format',
+  (input: { source: SchemaSource; format: 'serialized' | 'resolved' }, cache) => {
+    const schema = parsed(input.source, cache);
+    const text = input.format === 'serialized' ? schema.serialized?.() : schema.resolved?.(false);
+    return text && printed(text);
+  },
+);
+
+/** Returns those of the names that top-level fields have. */
+export const findFields = task('fields', (input: { source: SchemaSource; names: readonly string[] }, cache) => {
+  const names = new Set(input.names);
+  return parsed(input.source, cache)
+    .fieldNames()
+    .filter((name) => names.has(name));
+});
+
+export const compareSchemas = task(
+  'compare',
+  (input: { reader: SchemaSource; writer: SchemaSource; maxProblems: number }, cache): Incompatibility[] => {
+    const problems = parsed(input.reader, cache).problemsReading(parsed(input.writer, cache));
+    return problems
+      .slice(0, input.maxProblems)
+      .map(({ type, path, why }) => ({ type, path: cut(path), why: cut(why) }));
+  },
+);
+
+interface DecodeInput {
+  readonly source: SchemaSource;
+  readonly values: readonly { readonly data: Uint8Array; readonly maxBytes: number }[];
+}
+
+/** Returns undefined for each value that does not fit the schema, or whose JSON exceeds its `maxBytes`. */
+export const decodeValues = task('decode', ({ source, values }: DecodeInput, cache) => {
+  const schema = parsed(source, cache);
+  return values.map(({ data, maxBytes }): DecodedValue | undefined => {
+    try {
+      const text = schema.decode(bufferOf(data), maxBytes);
+      return Buffer.byteLength(text) > maxBytes ? undefined : { text, message: schema.messageIn?.(bufferOf(data)) };
+    } catch {
+      return undefined;
+    }
+  });
+});
+
+interface EncodeInput {
+  readonly source: SchemaSource;
+  readonly message: string | undefined;
+  /** JSON. */
+  readonly values: readonly Uint8Array[];
+  /** For all encodings together. */
+  readonly maxBytes: number;
+}
+
+/** Returns all encodings, or the first failure. */
+export const encodeValues = task('encode', (input: EncodeInput, cache): Uint8Array[] | EncodeFailure => {
+  const schema = parsed(input.source, cache);
+  const all: Uint8Array[] = [];
+  let bytesLeft = input.maxBytes;
+  for (const [index, json] of input.values.entries()) {
+    try {
+      const data = schema.encode(exactText(bufferOf(json)), input.message, bytesLeft);
+      bytesLeft -= data.length;
+      if (bytesLeft < 0) throw new ValueTooLargeError();
+      // A view would be cloned with its whole buffer.
+      all.push(new Uint8Array(data));
+    } catch (cause) {
+      const kind =
+        cause instanceof ValueTooLargeError ? 'tooLarge' : cause instanceof SyntaxError ? 'notJson' : 'misfit';
+      return { index, kind, why: cut(messageOf(cause)) };
+    }
+  }
+  return all;
+});
+
+function task<Input, Output>(name: string, run: Task<Input, Output>['run']): Task<Input, Output> {
+  return {
+    name: `schemas/${name}`,
+    errors: [RegistryError],
+    run(input, cache) {
+      try {
+        return run(input, cache);
+      } catch (failure) {
+        // The libraries throw errors of all kinds.
+        const { code, message } = failure instanceof RegistryError ? failure : invalidSchema(messageOf(failure));
+        throw new RegistryError(code, cut(message));
+      }
+    },
+  };
+}
+
+function parsed(source: SchemaSource, cache: TaskCache): ParsedSchema {
+  const key = `schema ${JSON.stringify([source.type, source.text, source.references])}`;
+  return cache.get(
+    key,
+    () => parse(source, { isNew: false }),
+    ({ text, identity }) => BYTES_PER_CHARACTER * key.length + 2 * (text.length + identity.length),
+  );
+}
+
+function parse({ type, text, references }: SchemaSource, checks: Pick<Source, 'isNew' | 'tolerated'>): ParsedSchema {
+  const parseFormat = FORMATS.get(type);
+  if (parseFormat === undefined) throw invalidSchema(`the type ${type} is not one of ${SCHEMA_TYPES.join(', ')}`);
+  return parseFormat({ text, references, ...checks });
+}
+
+function printed(text: string): string {
+  if (text.length <= MAX_PRINTED_LENGTH) return text;
+  throw new RegistryError('SCHEMA_TOO_LARGE', `The printed schema has more than ${MAX_PRINTED_LENGTH} characters`);
+}
+
+function digest(text: string): string {
+  return createHash('sha256').update(text, 'utf16le').digest('base64');
+}
+
+function cut(text: string): string {
+  return text.length > MAX_MESSAGE_LENGTH ? `${text.slice(0, MAX_MESSAGE_LENGTH)}…` : text;
+}
+
+function bufferOf(bytes: Uint8Array): Buffer {
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+}

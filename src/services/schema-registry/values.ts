@@ -1,0 +1,239 @@
+/** Converts between JSON and the keys and values of Confluent's serializers: a zero byte, the schema's id, and the data. */
+import { KafkaError } from '../../../protocol/errors.ts';
+import type { Cluster } from '../../client/cluster.ts';
+import { type ConsumedMessage, headerEntries, type Message } from '../../client/messages.ts';
+import { SandboxError, type TaskOptions } from '../../common/platform/workers/sandbox.ts';
+import { RegistryError } from './errors.ts';
+import { type SchemaParser, sourceOf } from './parser.ts';
+import { LATEST, versionOf, versionsWithId } from './queries.ts';
+import type { SchemaRegistry } from './registry.ts';
+import { withoutAlias } from './settings.ts';
+import { formatGuid, type SchemaVersion } from './store/records.ts';
+import type { RegistryState } from './store/state.ts';
+import { qualified } from './subjects.ts';
+import { decodeValues, type EncodeFailure, encodeValues } from './tasks.ts';
+import { type DecodedMessage, ID_BYTES, type MessagePart, schemaMark } from './wire.ts';
+
+/** A schema by its id, or a version of a subject; by default the newest. */
+export interface SchemaChoice {
+  readonly id?: number | undefined;
+  readonly subject?: string | undefined;
+  readonly version?: number | undefined;
+  /** The name of a Protobuf message. Default: the first of the file. */
+  readonly message?: string | undefined;
+}
+
+export interface SchemaChoices {
+  readonly keySchema?: SchemaChoice | undefined;
+  readonly valueSchema?: SchemaChoice | undefined;
+}
+
+export interface EncodeOptions {
+  /** For all encoded keys and values together. */
+  readonly maxBytes: number;
+  /** Begins the names of a message's parts in errors. */
+  readonly where: (index: number) => string;
+  /** Is called with the size of each encoded batch, and may throw. */
+  readonly reserve?: (bytes: number) => void;
+}
+
+/** A key or value to decode. */
+interface Encoded {
+  readonly at: number;
+  readonly part: MessagePart;
+  readonly data: Buffer;
+  readonly maxBytes: number;
+}
+
+const PARTS = ['key', 'value'] as const;
+/** Readers wait this long for the schemas, and then get bytes. */
+const DECODE_PATIENCE_MS = 2000;
+/** How much longer the text of the largest value may be. */
+const MAX_GROWTH = 8;
+/** How long the text of a small value may be: this many characters for each byte, and some more. */
+const GROWTH = 64;
+const MIN_TEXT_LENGTH = 16 * 1024;
+/** A batch to decode ends when its JSON could reach this size, or with this many schemas. Each schema takes a task. */
+const DECODE_BATCH_BYTES = 4 * 1024 * 1024;
+const DECODE_BATCH_SCHEMAS = 8;
+/** A batch to encode ends with this much JSON, or with this many values. */
+const ENCODE_BATCH_BYTES = 256 * 1024;
+const ENCODE_BATCH_VALUES = 500;
+
+/** The schemas as they were at one time. */
+export class SchemaValues {
+  readonly #maxValueBytes: number;
+  readonly #parser: SchemaParser;
+  readonly #state: RegistryState;
+
+  private constructor(registry: SchemaRegistry, options: TaskOptions, state: RegistryState) {
+    this.#maxValueBytes = registry.maxValueBytes;
+    this.#parser = registry.parser(options);
+    this.#state = state;
+  }
+
+  /** @param messages those that will be decoded; if their schemas are known, `_schemas` needs no leader */
+  static async read(
+    registry: SchemaRegistry,
+    cluster: Cluster,
+    options: TaskOptions,
+    messages?: readonly ConsumedMessage[],
+  ): Promise<SchemaValues> {
+    const suffices = (state: RegistryState): boolean =>
+      messages?.some((each) => (schemaOf(state, each, 'value') ?? schemaOf(state, each, 'key')) !== undefined) === true;
+    return new SchemaValues(
+      registry,
+      options,
+      await registry.store.read(cluster, suffices, messages && DECODE_PATIENCE_MS),
+    );
+  }
+
+  /**
+   * Decodes one batch of messages, beginning at `from`. A key or value stays as it is if it names no known schema, or does not fit
+   * it: other bytes can begin with a zero, too. `hasFailed` means that the sandbox could not finish the values of a schema.
+   */
+  async decodeBatch(all: readonly ConsumedMessage[], from: number) {
+    const messages: DecodedMessage[] = [];
+    const bySchema = new Map<SchemaVersion, Encoded[]>();
+    for (let bytes = 0; from + messages.length < all.length; ) {
+      const message = all[from + messages.length]!;
+      for (const part of PARTS) {
+        const found = schemaOf(this.#state, message, part);
+        if (found === undefined || found.data.length > this.#maxValueBytes) continue;
+        const { schema, data } = found;
+        const maxBytes = Math.min(MIN_TEXT_LENGTH + GROWTH * data.length, MAX_GROWTH * this.#maxValueBytes);
+        const value = { at: messages.length, part, data, maxBytes };
+        if (bySchema.get(schema)?.push(value) === undefined) bySchema.set(schema, [value]);
+        bytes += maxBytes;
+      }
+      messages.push(message);
+      if (bytes >= DECODE_BATCH_BYTES || bySchema.size >= DECODE_BATCH_SCHEMAS) break;
+    }
+    let hasFailed = false;
+    for (const [schema, values] of bySchema) {
+      try {
+        await this.#decodeInto(messages, schema, values);
+      } catch (failure) {
+        if (!(failure instanceof RegistryError || failure instanceof KafkaError)) throw failure;
+        hasFailed ||= failure.cause instanceof SandboxError;
+      }
+    }
+    return { messages, hasFailed };
+  }
+
+  async #decodeInto(messages: DecodedMessage[], schema: SchemaVersion, encoded: readonly Encoded[]): Promise<void> {
+    // A view would be cloned with its whole buffer.
+    const values = encoded.map(({ data, maxBytes }) => ({ data: new Uint8Array(data), maxBytes }));
+    const decoded = await this.#parser.run(decodeValues, { source: sourceOf(this.#state, schema), values });
+    const { id, schemaType: type, subject, version } = schema;
+    for (const [index, { at, part }] of encoded.entries()) {
+      const found = decoded[index];
+      if (found === undefined) continue;
+      const used = { id, type, subject, version, message: found.message };
+      messages[at] = { ...messages[at]!, [part]: Buffer.from(found.text), [`${part}Schema`]: used };
+    }
+  }
+
+  /**
+   * Replaces keys and values, which must be JSON text, by their encoding. Null stays. Rejects with INVALID_REQUEST if there is no
+   * such schema, or if something does not fit it, and with MESSAGE_TOO_LARGE beyond `maxBytes`.
+   */
+  async encodeAll(messages: readonly Message[], choices: SchemaChoices, options: EncodeOptions): Promise<Message[]> {
+    const all = [...messages];
+    let bytesLeft = options.maxBytes;
+    try {
+      for (const part of PARTS) {
+        const choice = choices[`${part}Schema`];
+        if (choice !== undefined) bytesLeft -= await this.#encodePart(all, part, choice, bytesLeft, options);
+      }
+    } catch (cause) {
+      throw cause instanceof RegistryError ? new KafkaError('INVALID_REQUEST', cause.message, { cause }) : cause;
+    }
+    return all;
+  }
+
+  /** Replaces the messages in place. Resolves with the size of the encodings. */
+  async #encodePart(
+    messages: Message[],
+    part: MessagePart,
+    choice: SchemaChoice,
+    maxBytes: number,
+    options: EncodeOptions,
+  ): Promise<number> {
+    const schema = this.#choose(choice);
+    const source = sourceOf(this.#state, schema);
+    const head = Buffer.alloc(ID_BYTES);
+    head.writeInt32BE(schema.id, 1);
+    const refuse = (at: number, failure: Omit<EncodeFailure, 'index'>): KafkaError =>
+      encodeError(options.where(at) + part, schema, failure, options.maxBytes);
+    let usedBytes = 0;
+    for (const batch of batchesOf(messages, part)) {
+      const large = batch.find(({ json }) => json.length > this.#maxValueBytes);
+      if (large) throw refuse(large.at, { kind: 'misfit', why: `it has more than ${this.#maxValueBytes} bytes` });
+      const values = batch.map(({ json }) => json);
+      const input = { source, message: choice.message, values, maxBytes: maxBytes - usedBytes };
+      const encoded = await this.#parser.run(encodeValues, input);
+      if (!Array.isArray(encoded)) throw refuse(batch[encoded.index]!.at, encoded);
+      const bytes = encoded.reduce((sum, data) => sum + data.length, 0);
+      options.reserve?.(bytes);
+      usedBytes += bytes;
+      for (const [index, { at }] of batch.entries()) {
+        // A message that was decoded may have the header. Readers would prefer it, and take the ID before the data for data.
+        const headers = headerEntries(messages[at]!.headers ?? []).flatMap(([key, value]) =>
+          key === `__${part}_schema_id` ? [] : { key, value },
+        );
+        messages[at] = { ...messages[at], headers, [part]: Buffer.concat([head, encoded[index]!]) };
+      }
+    }
+    return usedBytes;
+  }
+
+  #choose({ id, subject = '', version = LATEST }: SchemaChoice): SchemaVersion {
+    const name = withoutAlias(this.#state, qualified(subject));
+    if (id === undefined) return versionOf(this.#state, name, version, false);
+    const [schema] = versionsWithId(this.#state, id, name);
+    if (schema === undefined) throw new RegistryError('SCHEMA_NOT_FOUND', `Schema ${id} not found`);
+    return schema;
+  }
+}
+
+/** The keys or values that are not null. Without any it yields an empty batch, so that the schema is checked in any case. */
+function* batchesOf(messages: readonly Message[], part: MessagePart) {
+  let batch: { readonly at: number; readonly json: Uint8Array }[] = [];
+  let bytes = 0;
+  for (const [at, { [part]: given = null }] of messages.entries()) {
+    if (given === null) continue;
+    if (bytes >= ENCODE_BATCH_BYTES || batch.length >= ENCODE_BATCH_VALUES) {
+      yield batch;
+      [batch, bytes] = [[], 0];
+    }
+    const json = new Uint8Array(typeof given === 'string' ? Buffer.from(given) : given);
+    batch.push({ at, json });
+    bytes += json.length;
+  }
+  yield batch;
+}
+
+function encodeError(
+  name: string,
+  { version, subject }: SchemaVersion,
+  { kind, why }: Omit<EncodeFailure, 'index'>,
+  maxBytes: number,
+): KafkaError {
+  if (kind === 'tooLarge') {
+    const advice = 'send fewer records at a time, or use a schema with smaller defaults';
+    return new KafkaError('MESSAGE_TOO_LARGE', `${name} makes the encoded records exceed ${maxBytes} bytes; ${advice}`);
+  }
+  const what = kind === 'notJson' ? 'is not JSON' : `does not fit version ${version} of ${subject}`;
+  return new KafkaError('INVALID_REQUEST', `${name} ${what}: ${why}`);
+}
+
+function schemaOf(state: RegistryState, message: ConsumedMessage, part: MessagePart) {
+  const mark = schemaMark(message, part);
+  if (mark === undefined) return undefined;
+  const subject = `${message.topic}-${part}`;
+  const all =
+    typeof mark.id === 'number' ? versionsWithId(state, mark.id, subject) : state.withGuid(formatGuid(mark.id));
+  const schema = all.find((each) => each.subject === subject) ?? all[0];
+  return schema && { schema, data: mark.data };
+}

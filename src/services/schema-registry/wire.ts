@@ -1,0 +1,48 @@
+/** Where Confluent's serializers name a message's schema. Callers load the registry only when they find such a message. */
+import type { ConsumedMessage } from '../../client/messages.ts';
+
+export type MessagePart = 'key' | 'value';
+
+/** The schema with which a key or value was decoded. */
+export interface UsedSchema {
+  readonly id: number;
+  readonly type: string;
+  readonly subject: string;
+  readonly version: number;
+  /** The full name of a Protobuf message. */
+  readonly message: string | undefined;
+}
+
+/** A key or value that has a schema here is JSON text. */
+export interface DecodedMessage extends ConsumedMessage {
+  readonly keySchema?: UsedSchema;
+  readonly valueSchema?: UsedSchema;
+}
+
+type Content = Pick<ConsumedMessage, MessagePart | 'headers'>;
+
+/** A zero and an id, or a one and a GUID. */
+export const ID_BYTES = 5;
+const GUID_BYTES = 17;
+
+export interface SchemaMark {
+  /** An id, or the bytes of a GUID. */
+  readonly id: number | Buffer;
+  readonly data: Buffer;
+}
+
+/** The mark is before the data, or in a header. */
+export function schemaMark(message: Content, part: MessagePart): SchemaMark | undefined {
+  const bytes = message[part];
+  if (bytes === null) return undefined;
+  const header = message.headers.findLast(({ key }) => key === `__${part}_schema_id`)?.value;
+  const all = header ? Buffer.concat([header, bytes]) : bytes;
+  if (all[0] === 0 && all.length >= ID_BYTES) return { id: all.readInt32BE(1), data: all.subarray(ID_BYTES) };
+  if (all[0] === 1 && all.length >= GUID_BYTES)
+    return { id: all.subarray(1, GUID_BYTES), data: all.subarray(GUID_BYTES) };
+  return undefined;
+}
+
+export function mayHaveSchema(message: Content): boolean {
+  return (schemaMark(message, 'value') ?? schemaMark(message, 'key')) !== undefined;
+}

@@ -1,0 +1,95 @@
+/** The cluster examples in deploy: their nodes find each other with nothing but the variables of the files. */
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { parse, parseAllDocuments } from 'yaml';
+import { freePort } from '../../../compat-tests/support/ports.mjs';
+import { loadBrokerConfig } from '../../../src/broker/config/load-broker-config.ts';
+import { Broker } from '../../../src/broker/node/broker.ts';
+import { BrokerConnection } from '../../../src/client/broker-connection.ts';
+import { SystemClock } from '../../../src/common/platform/clock.ts';
+import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
+import { systemRandom } from '../../../src/common/platform/random.ts';
+import * as api from '../../support/apis.ts';
+import { NEVER_MS } from '../../support/timeouts.ts';
+
+type Variables = Readonly<Record<string, string>>;
+
+const read = (file: string): string => readFileSync(join(import.meta.dirname, '../../../deploy', file), 'utf8');
+
+function composeNodes(): Variables[] {
+  const { services } = parse(read('cluster.compose.yaml'), { merge: true });
+  return Object.values<{ environment: object }>(services).map(({ environment }) =>
+    Object.fromEntries(Object.entries(environment).map(([name, value]) => [name, String(value)])),
+  );
+}
+
+/** Does what Kubernetes does: counts the pods, and replaces `$(POD_NAME)`. */
+function kubernetesNodes(): Variables[] {
+  const [set] = parseAllDocuments(read('kubernetes.yaml'))
+    .map((document) => document.toJS())
+    .filter(({ kind }) => kind === 'StatefulSet');
+  const { env } = set.spec.template.spec.containers[0];
+  return Array.from({ length: set.spec.replicas }, (_, index) => {
+    const fields: Variables = {
+      'metadata.name': `${set.metadata.name}-${index}`,
+      "metadata.labels['apps.kubernetes.io/pod-index']": String(index),
+    };
+    const variables: Record<string, string> = {};
+    for (const { name, value, valueFrom } of env) {
+      const text: string = value ?? fields[valueFrom.fieldRef.fieldPath];
+      variables[name] = text.replace(/\$\((\w+)\)/g, (_whole, other: string) => variables[other]!);
+    }
+    return variables;
+  });
+}
+
+test.each([
+  ['Compose', composeNodes()],
+  ['Kubernetes', kubernetesNodes()],
+])('three nodes under %s form a cluster', { tags: 'long' }, async (_, nodes) => {
+  const root = mkdtempSync(join(tmpdir(), 'samsa-deployed-'));
+  onTestFinished(() => rmSync(root, { recursive: true, force: true }));
+  const ports = await Promise.all(nodes.map(() => freePort()));
+  const brokers = await Promise.all(
+    nodes.map(async (node, index) => {
+      const voters = node.KAFKA_CONTROLLER_QUORUM_VOTERS!.split(',');
+      // The quorum's name for this node is one that it advertises to other nodes.
+      const [, host] = voters
+        .map((voter) => /^(\d+)@([^:]+):/.exec(voter)!.slice(1))
+        .find(([id]) => id === node.KAFKA_NODE_ID)!;
+      expect(node.KAFKA_ADVERTISED_LISTENERS).toContain(`://${host}:`);
+      const env = {
+        ...node,
+        KAFKA_CONTROLLER_QUORUM_VOTERS: voters
+          .map((voter, at) => voter.replace(/@.*/, `@127.0.0.1:${ports[at]}`))
+          .join(','),
+        KAFKA_LISTENERS: node.KAFKA_LISTENERS!.replace(
+          /(\w+):\/\/:\d+/g,
+          (_listener, name) => `${name}://127.0.0.1:${name === 'CONTROLLER' ? ports[index] : 0}`,
+        ),
+        KAFKA_ADVERTISED_LISTENERS: node.KAFKA_ADVERTISED_LISTENERS!.replace(/:\/\/[^,]+/g, '://127.0.0.1:0'),
+      };
+      const { config, warnings } = loadBrokerConfig({ env, set: [`log.dirs=${join(root, String(index))}`] });
+      expect(warnings).toEqual([]);
+      return Broker.start({ config, logger: silentLogger });
+    }),
+  );
+  onTestFinished(async () => void (await Promise.all(brokers.map((broker) => broker.stop()))));
+  const { port } = brokers[0]!.boundListeners.find(({ name }) => name !== 'CONTROLLER')!;
+  const client = await BrokerConnection.open(
+    { host: '127.0.0.1', port },
+    { clientId: 'test', sasl: undefined, tls: undefined, requestTimeoutMs: NEVER_MS, connectTimeoutMs: NEVER_MS },
+    { clock: new SystemClock(), random: systemRandom },
+  );
+  onTestFinished(() => client.close());
+  // −1 stands for the default of the cluster.
+  const orders = { name: 'orders', numPartitions: 1, replicationFactor: -1 };
+  const { topics } = await client.send(api.createTopics, {
+    topics: [orders],
+    timeoutMs: NEVER_MS,
+    validateOnly: false,
+  });
+  expect(topics).toMatchObject([{ errorCode: 0, replicationFactor: 3 }]);
+});

@@ -1,0 +1,212 @@
+/**
+ * Every way to put the disks of a broker, older copies of them, disks of others and empty ones into its log dirs. Whatever
+ * a start makes of it, no record leaves its disk, no partition with records is served as empty, and with the right disks in
+ * their places again all is there.
+ */
+import { beforeAll, describe, expect, it } from 'vitest';
+import { formatDirectories } from '../../../src/broker/metadata/directories/format.ts';
+import { metadataVersionLevel } from '../../../src/broker/metadata/releases.ts';
+import { Broker } from '../../../src/broker/node/broker.ts';
+import { SystemClock } from '../../../src/common/platform/clock.ts';
+import type { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
+import { seededRandom } from '../../../src/common/platform/random.ts';
+import { type Disk, diskAt, machineWith, recordsOn, type Served, served, startOn } from '../../support/disks.ts';
+import { eventually } from '../../support/eventually.ts';
+import { isTried } from '../../support/long.ts';
+
+const PLACES = ['/first', '/second', '/third'] as const;
+const PARTITIONS = 4;
+/** Bytes from one flipped bit to the next; coprime to the sizes of fields. */
+const FLIPPED_EVERY = 67;
+const CLUSTER = 'iYoa2hTtRsGZ0XrC9bBtJQ';
+const OTHER_CLUSTER = 'AYoa2hTtRsGZ0XrC9bBtJQ';
+
+async function fill(broker: Broker, topic: string, round: number): Promise<void> {
+  const client = broker.localClient();
+  await client.createTopics([{ name: topic, numPartitions: PARTITIONS }]);
+  const partitions = Array.from({ length: PARTITIONS }, (_, partition) => partition);
+  await client.produce(
+    topic,
+    partitions.map((partition) => ({ partition, value: `${topic}-${partition} of round ${round}` })),
+  );
+}
+
+/** `samsa format --ignore-formatted` */
+function formatAgain(fs: MemoryFileSystem, logDirs: readonly string[]): Promise<string[]> {
+  return formatDirectories({
+    ...{ nodeId: 1, clusterId: CLUSTER, logDirs, metadataLogDir: logDirs[0]!, fs, ignoreFormatted: true },
+    ...{
+      metadataVersion: metadataVersionLevel('4.3')!,
+      features: new Map(),
+      scram: [],
+      quorum: { kind: 'standalone' },
+    },
+    ...{ controllerEndpoint: { name: 'CONTROLLER', host: 'localhost', port: 9093 } },
+    ...{ clock: new SystemClock(), random: seededRandom(1) },
+  });
+}
+
+/** The disks of a node whose topics were written in two rounds, with a clean stop after each. */
+async function twoRounds(nodeId = '1', clusterId = CLUSTER): Promise<{ older: Disk[]; newer: Disk[] }> {
+  const places = PLACES.slice(0, 2);
+  const fs = await machineWith(new Map());
+  const rounds: Disk[][] = [];
+  for (const [round, topics] of [['early'], ['early', 'late']].entries()) {
+    const broker = await startOn(fs, { 'log.dirs': places.join(), 'node.id': nodeId }, clusterId);
+    for (const topic of topics) await fill(broker, topic, round);
+    await broker.stop();
+    rounds.push(places.map((place) => diskAt(fs, place)));
+  }
+  return { older: rounds[0]!, newer: rounds[1]! };
+}
+
+const DISKS = ['metadata', 'data', 'old metadata', 'old data', 'other cluster', 'other node', 'empty'] as const;
+type DiskName = (typeof DISKS)[number];
+
+describe('log dirs', () => {
+  const disks = new Map<DiskName, Disk>();
+  let expected: Served;
+
+  beforeAll(async () => {
+    const { older, newer } = await twoRounds();
+    const another = await twoRounds('1', OTHER_CLUSTER);
+    const node2 = await twoRounds('2');
+    const all = [newer[0], newer[1], older[0], older[1], another.newer[0], node2.newer[1], new Map()];
+    for (const [index, name] of DISKS.entries()) disks.set(name, all[index]!);
+    const broker = await startOn(await machineWith(new Map(newer.map((disk, index) => [PLACES[index]!, disk]))), {
+      'log.dirs': PLACES.slice(0, 2).join(),
+    });
+    expected = await served(broker);
+    await broker.stop();
+    expect(recordsOn(newer[0]!).size + recordsOn(newer[1]!).size).toBe(3 * PARTITIONS);
+  });
+
+  const choices: (readonly DiskName[])[] = DISKS.flatMap((first) => [
+    [first],
+    ...DISKS.flatMap((second) => [[first, second], ...(second === 'empty' ? [] : [[first, second, 'empty'] as const])]),
+  ]);
+
+  const tried = choices.filter((_, index) => isTried(index, 16));
+  it.each(tried.map((names) => [names.join(' + '), names] as const))('%s', { tags: 'both' }, async (_, names) => {
+    for (const metadataLogDir of [undefined, ...PLACES.slice(1, names.length)]) await tryOut(names, metadataLogDir);
+  });
+
+  it.each<readonly DiskName[]>([
+    ['empty', 'data'],
+    ['data', 'empty'],
+    ['empty', 'metadata', 'data'],
+  ])('samsa format makes no metadata log beside the data of %s + %s', async (...names) => {
+    const places = PLACES.slice(0, names.length);
+    const fs = await machineWith(new Map(places.map((place, index) => [place, disks.get(names[index]!)!])));
+    const formatted = formatAgain(fs, places);
+    await expect(formatted).rejects.toThrow(
+      names.includes('metadata') ? 'set metadata.log.dir=/second' : 'holds no metadata log',
+    );
+    for (const [index, name] of names.entries()) expect(diskAt(fs, places[index]!)).toEqual(disks.get(name));
+  });
+
+  it('logs without a meta.properties are refused, and served again after samsa format', async () => {
+    const nameless = new Map(disks.get('data')!);
+    nameless.delete('meta.properties');
+    const places = ['/first', '/second'];
+    const fs = await machineWith(
+      new Map([
+        ['/first', disks.get('metadata')!],
+        ['/second', nameless],
+      ]),
+    );
+    await expect(startOn(fs, { 'log.dirs': places.join() })).rejects.toThrow('/second has logs but no meta.properties');
+    await formatAgain(fs, places);
+    const broker = await startOn(fs, { 'log.dirs': places.join() });
+    await eventually(async () => expect(await served(broker)).toEqual(expected));
+    await broker.stop();
+  });
+
+  it('an abandoned dir that returns keeps its records, beside partitions that were created again elsewhere', async () => {
+    const data = disks.get('data')!;
+    const metadata = disks.get('metadata')!;
+    const [, lost] = /^directory\.id=(.*)$/m.exec(data.get('meta.properties')!.toString())!;
+    const alone = await machineWith(new Map([['/first', metadata]]));
+    const broker = await startOn(alone, { 'log.dirs': '/first', 'samsa.log.dirs.lost': lost! });
+    // The controller learns after the start in which dir the new logs are.
+    await eventually(async () => expect([...(await served(broker)).values()]).not.toContain('offline'));
+    expect([...(await served(broker)).values()]).toContainEqual(new Set());
+    // `early` stays as it is: its old logs serve again.
+    await fill(broker, 'late', 2);
+    await broker.stop();
+    const both = await machineWith(
+      new Map([
+        ['/first', diskAt(alone, '/first')],
+        ['/second', data],
+      ]),
+    );
+    const again = await startOn(both, { 'log.dirs': '/first,/second' });
+    for (const [partition, values] of await served(again)) {
+      if (partition.startsWith('late')) expect(values, partition).toContain(`${partition} of round 2`);
+      else expect(values, partition).toEqual(expected.get(partition));
+    }
+    await again.stop();
+    expect(recordsOn(diskAt(both, '/second'))).toEqual(recordsOn(data));
+  });
+
+  it('one flipped bit of the metadata hides no topic', { tags: 'both' }, async () => {
+    const whole = disks.get('metadata')!;
+    const outcomes = new Set<string>();
+    for (const [path, bytes] of whole) {
+      if (!path.startsWith('__cluster_metadata-0/') && path !== 'meta.properties') continue;
+      for (let at = 0; at < bytes.length; at += FLIPPED_EVERY) {
+        if (!isTried(at / FLIPPED_EVERY, 40)) continue;
+        const damaged = Buffer.from(bytes);
+        damaged[at]! ^= 1 << (at % 8);
+        const fs = await machineWith(
+          new Map([
+            ['/first', new Map(whole).set(path, damaged)],
+            ['/second', disks.get('data')!],
+          ]),
+        );
+        const broker = await startOn(fs, { 'log.dirs': '/first,/second' }).catch((failure: Error) => failure);
+        outcomes.add(broker instanceof Broker ? 'served' : 'refused');
+        if (broker instanceof Broker) {
+          expect(await served(broker), `${path}, byte ${at}`).toEqual(expected);
+          await broker.stop();
+        } else {
+          expect(broker.message, `${path}, byte ${at}`).toContain('/first');
+          // What could be repaired is still there.
+          expect(diskAt(fs, '/first').get(path)).toEqual(damaged);
+        }
+      }
+    }
+    expect(outcomes).toEqual(new Set(['served', 'refused']));
+  });
+
+  async function tryOut(names: readonly DiskName[], metadataLogDir: string | undefined): Promise<void> {
+    const inserted = names.map((name) => disks.get(name)!);
+    const places = PLACES.slice(0, names.length);
+    const fs = await machineWith(new Map(places.map((place, index) => [place, inserted[index]!])));
+    const settings = {
+      'log.dirs': places.join(),
+      ...(metadataLogDir === undefined ? {} : { 'metadata.log.dir': metadataLogDir }),
+    };
+    const broker = await startOn(fs, settings).catch((failure: Error) => failure);
+    if (broker instanceof Broker) {
+      const now = await served(broker);
+      await broker.stop();
+      for (const [partition, records] of now) expect([partition, records]).not.toEqual([partition, new Set()]);
+    } else {
+      // It says which directory is wrong.
+      expect(broker.message).toMatch(/\/(first|second|third)/);
+    }
+    const left = places.map((place) => diskAt(fs, place));
+    for (const [index, disk] of left.entries()) {
+      expect(recordsOn(disk), places[index]).toEqual(recordsOn(inserted[index]!));
+      // All these topics exist, so metadata that does not know one of them is not the right one.
+      expect([...disk.keys()].filter((path) => path.includes('-stray/'))).toEqual([]);
+    }
+
+    const back = (['metadata', 'data'] as const).map((name) => left[names.indexOf(name)] ?? disks.get(name)!);
+    const right = await machineWith(new Map(back.map((disk, index) => [PLACES[index]!, disk])));
+    const restarted = await startOn(right, { 'log.dirs': PLACES.slice(0, 2).join() });
+    expect(await served(restarted)).toEqual(expected);
+    await restarted.stop();
+  }
+});

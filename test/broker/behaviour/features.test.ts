@@ -1,0 +1,243 @@
+import { describe, expect, it } from 'vitest';
+import { ErrorCode } from '../../../protocol/errors.ts';
+import { describeQuorumRequest, describeQuorumResponse } from '../../../protocol/schema/55-describe-quorum.ts';
+import {
+  controllerRegistrationRequest,
+  controllerRegistrationResponse,
+} from '../../../protocol/schema/70-controller-registration.ts';
+import {
+  unregisterControllerRequest,
+  unregisterControllerResponse,
+} from '../../../protocol/schema/94-unregister-controller.ts';
+import { NEW_CLUSTER_VERSION } from '../../../src/broker/metadata/releases.ts';
+import { NO_DIRECTORY } from '../../../src/broker/raft/replica-key.ts';
+import * as api from '../../support/apis.ts';
+import { directoryOf } from '../../support/formatted-directory.ts';
+import type { RawClient } from '../../support/raw-client.ts';
+import { startTestBroker, WITH_CONTROLLER } from '../../support/test-broker.ts';
+
+/** 3.6-IV2. */
+const KAFKA_3_6 = 14;
+const REGISTER = [controllerRegistrationRequest, controllerRegistrationResponse] as const;
+const UNREGISTER = [unregisterControllerRequest, unregisterControllerResponse] as const;
+const UPGRADE = 1;
+const SAFE_DOWNGRADE = 2;
+const UNSAFE_DOWNGRADE = 3;
+const FAILED = 'The update failed for all features since the following feature had an error: ';
+
+async function levels(client: RawClient) {
+  const answer = await client.request(api.apiVersions, 4, { clientSoftwareName: 't', clientSoftwareVersion: '1' });
+  return Object.fromEntries(answer.finalizedFeatures.map(({ name, maxVersionLevel }) => [name, maxVersionLevel]));
+}
+
+async function update(client: RawClient, updates: [string, number, number][], validateOnly = false) {
+  const { errorCode, errorMessage } = await client.request(api.updateFeatures, 2, {
+    featureUpdates: updates.map(([feature, maxVersionLevel, upgradeType]) => ({
+      feature,
+      maxVersionLevel,
+      upgradeType,
+    })),
+    validateOnly,
+  });
+  return [errorCode, errorMessage];
+}
+
+describe('features', () => {
+  it('can be lowered and raised, are in ApiVersions, and persist after a restart', async () => {
+    const samsa = await startTestBroker();
+    const client = await samsa.connect();
+    expect(await levels(client)).toMatchObject({ 'group.version': 1, 'metadata.version': NEW_CLUSTER_VERSION });
+    expect(await update(client, [['group.version', 0, SAFE_DOWNGRADE]], true)).toEqual([0, null]);
+    expect(await levels(client)).toMatchObject({ 'group.version': 1 });
+    expect(await update(client, [['group.version', 0, SAFE_DOWNGRADE]])).toEqual([0, null]);
+    expect(await levels(client)).not.toHaveProperty('group.version');
+    const restarted = await (await samsa.restart()).connect();
+    expect(await levels(restarted)).not.toHaveProperty('group.version');
+    expect(await update(restarted, [['group.version', 1, UPGRADE]])).toEqual([0, null]);
+    expect(await levels(restarted)).toMatchObject({ 'group.version': 1 });
+  });
+
+  it('of a cluster from Kafka 3.6 go up to the newest while it is written to', async () => {
+    const samsa = await startTestBroker({}, await directoryOf('3.6'));
+    const client = await samsa.connect();
+    const create = (name: string) =>
+      client.request(api.createTopics, 7, { topics: [{ name, numPartitions: 1, replicationFactor: 1 }] });
+    await create('before');
+    const leaders = async (by: RawClient) => {
+      const { topics } = await by.request(api.metadata, 12, { topics: null });
+      return topics.flatMap(({ name, partitions }) => partitions.map(({ leaderId }) => `${name} ${leaderId}`));
+    };
+    expect(await levels(client)).toEqual({ 'metadata.version': KAFKA_3_6, 'kraft.version': 1 });
+    expect(await update(client, [['metadata.version', NEW_CLUSTER_VERSION, UPGRADE]])).toEqual([0, null]);
+    // Of a new topic the broker tells in which log dir it is, before the next one is made.
+    for (const name of ['after', 'last']) await create(name);
+    expect((await leaders(client)).slice(0, 2)).toEqual(['before 1', 'after 1']);
+    expect(await leaders(await (await samsa.restart()).connect())).toEqual(['before 1', 'after 1', 'last 1']);
+  });
+
+  it('of a quorum with static voters go up, and its log names the voter from then on', async () => {
+    const settings = { ...WITH_CONTROLLER, 'controller.quorum.voters': '1@localhost:9093' };
+    const samsa = await startTestBroker(settings, await directoryOf('3.6', 'static'));
+    const client = await samsa.connect();
+    const voter = async (by: RawClient) => {
+      const { topics } = await by.request([describeQuorumRequest, describeQuorumResponse], 2, {
+        topics: [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }],
+      });
+      return topics[0]?.partitions[0]?.currentVoters[0]?.replicaDirectoryId;
+    };
+    expect(await levels(client)).toEqual({ 'metadata.version': KAFKA_3_6 });
+    expect(await voter(client)).toBe(NO_DIRECTORY);
+    const newest: [string, number, number][] = [
+      ['metadata.version', NEW_CLUSTER_VERSION, UPGRADE],
+      ['kraft.version', 1, UPGRADE],
+    ];
+    expect(await update(client, newest, true)).toEqual([0, null]);
+    expect(await levels(client)).toEqual({ 'metadata.version': KAFKA_3_6 });
+    expect(await update(client, newest)).toEqual([0, null]);
+    const directoryId = await voter(client);
+    expect(directoryId).not.toBe(NO_DIRECTORY);
+    // Once more is no change.
+    expect(await update(client, newest)).toEqual([0, null]);
+    const restarted = await (await samsa.restart()).connect();
+    expect(await levels(restarted)).toEqual({ 'metadata.version': NEW_CLUSTER_VERSION, 'kraft.version': 1 });
+    expect(await voter(restarted)).toBe(directoryId);
+    expect((await update(restarted, [['kraft.version', 0, SAFE_DOWNGRADE]]))[0]).toBe(ErrorCode.INVALID_UPDATE_VERSION);
+  });
+
+  // Codes and sentences of Apache Kafka, asked the same.
+  it.each<[string, number, number, string]>([
+    [
+      'metadata.version',
+      NEW_CLUSTER_VERSION + 1,
+      UPGRADE,
+      `Invalid update version ${NEW_CLUSTER_VERSION + 1} for feature metadata.version. Local controller 1 only supports versions 7-${NEW_CLUSTER_VERSION}`,
+    ],
+    [
+      'metadata.version',
+      29,
+      SAFE_DOWNGRADE,
+      `Unsupported metadata.version downgrade from ${NEW_CLUSTER_VERSION} to 29. Refusing to perform the requested downgrade because it might delete metadata information.`,
+    ],
+    [
+      'metadata.version',
+      29,
+      UNSAFE_DOWNGRADE,
+      `Unsupported metadata.version downgrade from ${NEW_CLUSTER_VERSION} to 29. Unsafe metadata downgrade is not supported in this version.`,
+    ],
+    [
+      'nope',
+      1,
+      UPGRADE,
+      'Invalid update version 1 for feature nope. Local controller 1 does not support this feature.',
+    ],
+    ['nope', 0, UPGRADE, 'Invalid update version 0 for feature nope. Feature nope not found.'],
+    [
+      'group.version',
+      0,
+      UPGRADE,
+      "Invalid update version 0 for feature group.version. Can't downgrade the version of this feature without setting the upgrade type to either safe or unsafe downgrade.",
+    ],
+    [
+      'kraft.version',
+      0,
+      UPGRADE,
+      "Invalid update version 0 for feature kraft.version. Can't downgrade the version of this feature without setting the upgrade type to either safe or unsafe downgrade.",
+    ],
+    [
+      'kraft.version',
+      0,
+      SAFE_DOWNGRADE,
+      "Invalid update version 0 for feature kraft.version. Can't downgrade the version of this feature.",
+    ],
+    [
+      'group.version',
+      1,
+      0,
+      'Invalid update version 1 for feature group.version. The controller does not support the given upgrade type.',
+    ],
+    [
+      'group.version',
+      -1,
+      SAFE_DOWNGRADE,
+      'Invalid update version -1 for feature group.version. A feature version cannot be less than 0.',
+    ],
+  ])('%s to %i by upgrade type %i is refused, and nothing else is updated', async (feature, level, type, reason) => {
+    const client = await (await startTestBroker()).connect();
+    const both: [string, number, number][] = [
+      ['share.version', 0, SAFE_DOWNGRADE],
+      [feature, level, type],
+    ];
+    const before = await levels(client);
+    expect(await update(client, both)).toEqual([ErrorCode.INVALID_UPDATE_VERSION, `${FAILED}${reason}`]);
+    expect(await levels(client)).toEqual(before);
+  });
+
+  it('kraft.version can be updated to its current level', async () => {
+    const client = await (await startTestBroker()).connect();
+    expect(await update(client, [['kraft.version', 1, UPGRADE]])).toEqual([0, null]);
+    expect(await levels(client)).toMatchObject({ 'kraft.version': 1 });
+  });
+
+  it('versions 0 and 1 of the request are answered feature by feature', async () => {
+    const client = await (await startTestBroker()).connect();
+    const featureUpdates = [{ feature: 'group.version', maxVersionLevel: 0, allowDowngrade: true }];
+    const { errorCode, results } = await client.request(api.updateFeatures, 0, { featureUpdates });
+    expect([errorCode, results]).toEqual([0, [{ feature: 'group.version', errorCode: 0, errorMessage: 'NONE' }]]);
+    const again = await client.request(api.updateFeatures, 0, {
+      featureUpdates: [{ feature: 'share.version', maxVersionLevel: 0, allowDowngrade: false }],
+    });
+    expect(again.errorCode).toBe(ErrorCode.INVALID_UPDATE_VERSION);
+  });
+});
+
+describe('a broker that is unregistered', () => {
+  it('is removed from the metadata and leads no partitions, until its next start registers it again', async () => {
+    const samsa = await startTestBroker();
+    const client = await samsa.connect();
+    const topics = [{ name: 'orders', numPartitions: 1, replicationFactor: 1 }];
+    await client.request(api.createTopics, 7, { topics });
+    const unknown = await client.request(api.unregisterBroker, 0, { brokerId: 77 });
+    expect([unknown.errorCode, unknown.errorMessage]).toEqual([
+      ErrorCode.BROKER_ID_NOT_REGISTERED,
+      'Broker ID 77 is not currently registered',
+    ]);
+    expect((await client.request(api.unregisterBroker, 0, { brokerId: 1 })).errorCode).toBe(0);
+    const leader = async (of: RawClient) => {
+      const answer = await of.request(api.metadata, 12, { topics: [{ name: 'orders' }] });
+      return [answer.brokers.length, answer.topics[0]?.partitions[0]?.leaderId];
+    };
+    expect(await leader(client)).toEqual([0, -1]);
+    expect(await leader(await (await samsa.restart()).connect())).toEqual([1, 1]);
+  });
+});
+
+describe('a controller that is unregistered', () => {
+  // Codes and sentences of Apache Kafka 4.4.0.
+  it('is out of the metadata, from 4.4-IV2 on', async () => {
+    const samsa = await startTestBroker(WITH_CONTROLLER, await directoryOf('4.3'));
+    const [client, controller] = [await samsa.connect(), await samsa.connect('CONTROLLER')];
+    const unregister = async (controllerId: number) => {
+      const { errorCode, errorMessage } = await client.request(UNREGISTER, 0, { controllerId });
+      return [errorCode, errorMessage];
+    };
+    const registered = () => [...samsa.broker.credentials.image().controllers.keys()];
+    expect(await unregister(9)).toEqual([
+      ErrorCode.UNSUPPORTED_VERSION,
+      'The current MetadataVersion is too old to support controller unregistration.',
+    ]);
+    expect(await update(client, [['metadata.version', NEW_CLUSTER_VERSION, UPGRADE]])).toEqual([0, null]);
+    expect(await unregister(9)).toEqual([
+      ErrorCode.CONTROLLER_ID_NOT_REGISTERED,
+      'Controller ID 9 is not currently registered.',
+    ]);
+    const registration = { controllerId: 9, incarnationId: 'AAAAAAAAAAAAAAAAAAAAyA', zkMigrationReady: false };
+    await controller.request(REGISTER, 0, { ...registration, listeners: [], features: [] });
+    await expect.poll(registered).toEqual([1, 9]);
+    expect(await unregister(9)).toEqual([0, '']);
+    expect(registered()).toEqual([1]);
+    expect(await unregister(1)).toEqual([
+      ErrorCode.INVALID_REQUEST,
+      'Controller cannot unregister itself while it is active.',
+    ]);
+  });
+});

@@ -1,0 +1,74 @@
+import { expect, it } from 'vitest';
+import { buildBatch } from '../../../protocol/records/builder.ts';
+import { loadBrokerConfig } from '../../../src/broker/config/load-broker-config.ts';
+import { Broker } from '../../../src/broker/node/broker.ts';
+import { clientConfig } from '../../../src/client/client-config.ts';
+import { Cluster } from '../../../src/client/cluster.ts';
+import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
+import { InlineExecutor } from '../../../src/common/platform/workers/executor.ts';
+import { World } from '../../simulation/world.ts';
+import * as api from '../../support/apis.ts';
+
+const SOON_MS = 60_000;
+const MIB = 1024 * 1024;
+
+it('a broker whose disk is full hands its partitions over, keeps those without another replica, and takes them back', async () => {
+  const world = new World(1);
+  const brokers = new Map<number, Broker>();
+  for (const id of [1, 2]) {
+    const { config } = loadBrokerConfig({
+      set: [
+        ...[`node.id=${id}`, `listeners=PLAINTEXT://node${id}:9092,CONTROLLER://node${id}:9093`, 'log.dirs=/data'],
+        ...['controller.quorum.bootstrap.servers=node1:9093', `samsa.log.dir.reserve.bytes=${MIB}`],
+      ],
+    });
+    const machine = world.add(`node${id}`, async (ports) => {
+      const executor = new InlineExecutor(ports);
+      const onFatal = (failure: Error): void => world.fail(failure);
+      brokers.set(id, await Broker.start({ ...ports, config, executor, onFatal, logger: silentLogger }));
+    });
+    machine.disk.capacityBytes = 100 * MIB;
+  }
+  const image = () => brokers.get(1)!.credentials.image();
+  await world.until('both run', () => brokers.size === 2 && image().brokers.get(2)?.fenced === false, SOON_MS);
+  const ports = { clock: world.time, random: world.random, network: world.network.host('client') };
+  const cluster = new Cluster(
+    clientConfig(new Map(), () => ''),
+    ports,
+  );
+  const topics = [
+    {
+      name: 'shared',
+      numPartitions: -1,
+      replicationFactor: -1,
+      assignments: [{ partitionIndex: 0, brokerIds: [2, 1] }],
+    },
+    { name: 'alone', numPartitions: -1, replicationFactor: -1, assignments: [{ partitionIndex: 0, brokerIds: [2] }] },
+  ];
+  const first = await world.time.finish(cluster.at({ host: 'node1', port: 9092 }), SOON_MS);
+  await world.time.finish(first.send(api.createTopics, { topics }), SOON_MS);
+  const partitionOf = (name: string) => image().topicsByName.get(name)?.partitions.get(0);
+  const produce = async (id: number, name: string): Promise<number> => {
+    const broker = await cluster.at({ host: `node${id}`, port: 9092 });
+    const records = buildBatch([{ timestamp: world.time.now(), key: null, value: Buffer.from('x') }]);
+    const topicData = [{ name, partitionData: [{ index: 0, records }] }];
+    const { responses } = await broker.send(api.produce, { acks: -1, timeoutMs: 5_000, topicData }, { maxVersion: 9 });
+    return responses[0]!.partitionResponses[0]!.errorCode;
+  };
+  await world.until('both are in sync', () => partitionOf('shared')?.isr.length === 2, SOON_MS);
+  expect(await world.time.finish(produce(2, 'shared'), SOON_MS)).toBe(0);
+
+  const { disk } = world.machines[1]!;
+  const { usableBytes } = await world.time.finish(disk.space('/data'), SOON_MS);
+  // Another program takes nearly all of it.
+  await world.time.finish(disk.writeFile('/other', Buffer.alloc(usableBytes - MIB / 2)), SOON_MS);
+  await world.until('the other broker leads', () => partitionOf('shared')?.leader === 1, SOON_MS);
+  expect(partitionOf('shared')?.isr).toEqual([1]);
+  expect(partitionOf('alone')?.leader).toBe(2);
+  expect(await world.time.finish(produce(1, 'shared'), SOON_MS)).toBe(0);
+  expect(await world.time.finish(produce(2, 'alone'), SOON_MS)).toBe(56);
+
+  await world.time.finish(disk.remove('/other'), SOON_MS);
+  await world.until('the replica is back', () => partitionOf('shared')?.isr.length === 2, SOON_MS);
+  expect(await world.time.finish(produce(2, 'alone'), SOON_MS)).toBe(0);
+});

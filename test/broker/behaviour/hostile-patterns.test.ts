@@ -1,0 +1,110 @@
+/** Every interface that takes a pattern runs it in the broker's sandbox, with real threads (ADR 0076). */
+import { expect, test } from 'vitest';
+import { ErrorCode } from '../../../protocol/errors.ts';
+import { alterConfigsRequest, alterConfigsResponse } from '../../../protocol/schema/33-alter-configs.ts';
+import { matchTopics } from '../../../src/admin/topic-patterns.ts';
+import { AclOperation, ResourceType } from '../../../src/broker/metadata/image/acls.ts';
+import { ConfigResource } from '../../../src/broker/metadata/image/image.ts';
+import type { Cluster } from '../../../src/client/cluster.ts';
+import { ALICE, allowAlice, ask, startSasl, WITH_ACLS } from '../../services/http/logins.ts';
+import { startHttp } from '../../services/http/support.ts';
+import * as api from '../../support/apis.ts';
+
+/** RE2 folds the case of each of the 125,000 code points of a range, which takes 11 s for 1,000 ranges. */
+const wideRanges = (count: number): string => `(?i)[${'B-\u{1e942}'.repeat(count)}]`;
+/** Expands to 1.4 million instructions. The quoted parenthesis hid that from an estimate of the size. */
+const QUOTED_PARENTHESIS = `(?:${'a'.repeat(1390)}\\Q(\\E){1000}`;
+
+/** A broker whose tasks time out after a fraction of what these patterns take on any machine. */
+async function startWithShortTimeout() {
+  const http = await startHttp({ 'offsets.topic.num.partitions': '1' });
+  const { sandbox } = http.broker;
+  const run = sandbox.run.bind(sandbox);
+  sandbox.run = (task, input, options) => run(task, input, { ...options, timeoutMs: 1 });
+  await http.call('POST', '/topics', { name: 't' });
+  return http;
+}
+
+test.each([
+  ['wide ranges', wideRanges(1000)],
+  ['a quoted parenthesis', QUOTED_PARENTHESIS],
+])('a subscription with %s is refused', async (_, subscribedTopicRegex) => {
+  const client = await (await startWithShortTimeout()).connect();
+  await client.request(api.findCoordinator, 4, { keyType: 0, coordinatorKeys: ['g'] });
+  const join = { groupId: 'g', memberId: 'm', rebalanceTimeoutMs: 60_000, subscribedTopicRegex, topicPartitions: [] };
+  expect(await client.request(api.consumerGroupHeartbeat, 1, join)).toMatchObject({
+    errorCode: ErrorCode.INVALID_REGULAR_EXPRESSION,
+    errorMessage: expect.stringMatching(/it takes more than 1 ms|it is too large/),
+  });
+});
+
+test('ListTransactions, client metrics, searches and the REST Proxy refuse an expensive pattern', async () => {
+  const { call, connect } = await startWithShortTimeout();
+  const client = await connect();
+  const pattern = wideRanges(450);
+  const listed = await client.request(api.listTransactions, 2, { transactionalIdPattern: pattern });
+  expect(listed.errorCode).toBe(ErrorCode.INVALID_REGULAR_EXPRESSION);
+
+  const configs = [{ name: 'match', value: `client_id=${pattern}` }];
+  const resources = [{ resourceType: ConfigResource.CLIENT_METRICS, resourceName: 's', configs }];
+  for (const altered of [
+    await client.request(api.incrementalAlterConfigs, 1, { resources }),
+    await client.request([alterConfigsRequest, alterConfigsResponse], 2, { resources }),
+  ]) {
+    expect(altered.responses).toMatchObject([{ errorCode: ErrorCode.INVALID_CONFIG }]);
+  }
+
+  const searched = await call('GET', `/consume?topic=t&search=${encodeURIComponent(`/${wideRanges(200)}/`)}`);
+  expect([searched.status, JSON.stringify(searched.body)]).toEqual([400, expect.stringContaining('more than 1 ms')]);
+
+  await call('POST', '/consumers/g', { name: 'i' });
+  expect(await call('POST', '/consumers/g/instances/i/subscription', { topic_pattern: pattern })).toMatchObject({
+    status: 422,
+    body: { message: expect.stringContaining('more than 1 ms') },
+  });
+});
+
+test('ListTransactions matches whole IDs, and refuses an invalid pattern', async () => {
+  const client = await (await startHttp({ 'transaction.state.log.num.partitions': '1' })).connect();
+  await client.request(api.findCoordinator, 4, { keyType: 1, coordinatorKeys: ['a'] });
+  for (const transactionalId of ['ab-1', 'b-2']) {
+    await client.request(api.initProducerId, 4, { transactionalId, transactionTimeoutMs: 60_000 });
+  }
+  const list = (transactionalIdPattern: string) => client.request(api.listTransactions, 2, { transactionalIdPattern });
+  expect((await list('b-.*')).transactionStates).toMatchObject([{ transactionalId: 'b-2' }]);
+  expect((await list('')).transactionStates).toHaveLength(2);
+  expect((await list('(')).errorCode).toBe(ErrorCode.INVALID_REGULAR_EXPRESSION);
+});
+
+test('a search and a REST subscription need READ before their pattern is compiled', async () => {
+  const http = await startSasl(WITH_ACLS);
+  await (await http.connect('PLAINTEXT')).request(api.metadata, 12, { topics: [{ name: 't' }] });
+  await allowAlice(http, [[ResourceType.TOPIC, 't', AclOperation.DESCRIBE]]);
+  await ask(http, '/consumers/g', ALICE, { name: 'i' });
+  const statuses = async () => [
+    (await ask(http, '/consume?topic=t&search=/(/', ALICE)).status,
+    (await ask(http, '/consumers/g/instances/i/subscription', ALICE, { topic_pattern: '(' })).status,
+  ];
+  expect(await statuses()).toEqual([403, 403]);
+  await allowAlice(http, [
+    [ResourceType.TOPIC, 't', AclOperation.READ],
+    [ResourceType.GROUP, 'g', AclOperation.READ],
+  ]);
+  expect(await statuses()).toEqual([400, 422]);
+});
+
+test('ListTransactions compiles no pattern for a user who may describe no transactional ID', async () => {
+  const http = await startSasl(WITH_ACLS);
+  const client = await http.connect('SASL');
+  await client.request(api.saslHandshake, 1, { mechanism: 'PLAIN' });
+  await client.request(api.saslAuthenticate, 2, { authBytes: Buffer.from("\0alice\0alice's") });
+  const list = () => client.request(api.listTransactions, 2, { transactionalIdPattern: '(' });
+  expect(await list()).toMatchObject({ errorCode: ErrorCode.NONE, transactionStates: [] });
+  await allowAlice(http, [[ResourceType.TRANSACTIONAL_ID, 'a', AclOperation.DESCRIBE]]);
+  expect((await list()).errorCode).toBe(ErrorCode.INVALID_REGULAR_EXPRESSION);
+});
+
+test('an admin request may have at most 100 topic patterns', async () => {
+  const topics = Array.from({ length: 101 }, (_, index) => `t${index}*`);
+  await expect(matchTopics({} as Cluster, topics)).rejects.toThrow('at most 100 topic patterns');
+});

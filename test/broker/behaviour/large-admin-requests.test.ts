@@ -1,0 +1,76 @@
+import { describe, expect, it } from 'vitest';
+import { ErrorCode } from '../../../protocol/errors.ts';
+import { offsetCommitRequest, offsetCommitResponse } from '../../../protocol/schema/08-offset-commit.ts';
+import { deleteTopicsRequest, deleteTopicsResponse } from '../../../protocol/schema/20-delete-topics.ts';
+import { describeLogDirsRequest, describeLogDirsResponse } from '../../../protocol/schema/35-describe-log-dirs.ts';
+import {
+  incrementalAlterConfigsRequest,
+  incrementalAlterConfigsResponse,
+} from '../../../protocol/schema/44-incremental-alter-configs.ts';
+import * as api from '../../support/apis.ts';
+import { isLong } from '../../support/long.ts';
+import { startTestBroker } from '../../support/test-broker.ts';
+
+const PARTS = isLong ? 100_000 : 20_000;
+const numbers = Array.from({ length: PARTS }, (_, i) => i);
+
+/** What takes time by the square of a request's parts keeps everybody waiting for minutes. */
+describe(`a request of ${PARTS} parts is answered as any other`, () => {
+  const withoutRights = {
+    'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+  };
+
+  it('IncrementalAlterConfigs, of a client that may alter nothing', { tags: 'both' }, async () => {
+    const client = await (await startTestBroker(withoutRights)).connect();
+    const resources = numbers.map((i) => ({ resourceType: 2, resourceName: String(i), configs: [] }));
+    const { responses } = await client.request([incrementalAlterConfigsRequest, incrementalAlterConfigsResponse], 1, {
+      resources,
+    });
+    expect(responses).toHaveLength(PARTS);
+  });
+
+  it('DeleteTopics, of a client that may delete nothing', { tags: 'both' }, async () => {
+    const client = await (await startTestBroker(withoutRights)).connect();
+    const topics = numbers.map((i) => ({ name: String(i) }));
+    const { responses } = await client.request([deleteTopicsRequest, deleteTopicsResponse], 6, { topics });
+    expect(responses).toHaveLength(PARTS);
+  });
+
+  it('OffsetCommit, to partitions that a topic does not have', { tags: 'both' }, async () => {
+    const client = await (await startTestBroker()).connect();
+    await client.request(api.createTopics, 7, { topics: [{ name: 'orders', numPartitions: 1, replicationFactor: 1 }] });
+    const partitions = numbers.map((i) => ({ partitionIndex: i + 1, committedOffset: 0 }));
+    const { topics } = await client.request([offsetCommitRequest, offsetCommitResponse], 8, {
+      groupId: 'g',
+      topics: [{ name: 'orders', partitions }],
+    });
+    expect(topics[0]?.partitions).toHaveLength(PARTS);
+  });
+
+  it('DescribeConfigs, of the same broker, once', { tags: 'both' }, async () => {
+    const client = await (await startTestBroker()).connect();
+    const resources = numbers.map(() => ({ resourceType: 4, resourceName: '1', configurationKeys: null }));
+    const { results } = await client.request(api.describeConfigs, 4, { resources });
+    expect(results.map(({ errorCode, resourceName }) => [errorCode, resourceName])).toEqual([[ErrorCode.NONE, '1']]);
+  });
+
+  it('DescribeConfigs, while others are served', async () => {
+    const samsa = await startTestBroker();
+    const [client, other] = [await samsa.connect(), await samsa.connect()];
+    const resources = numbers
+      .slice(0, 3_000)
+      .map((i) => ({ resourceType: 32, resourceName: String(i), configurationKeys: null }));
+    const described = client.request(api.describeConfigs, 4, { resources }).then(({ results }) => results.length);
+    const metadata = other.request(api.metadata, 12, { topics: [] }).then(({ brokers }) => brokers.length);
+    expect(await Promise.race([described, metadata])).toBe(1);
+    expect(await described).toBe(3_000);
+  });
+
+  it('DescribeLogDirs, of a topic that is named again and again', { tags: 'both' }, async () => {
+    const client = await (await startTestBroker()).connect();
+    // Each partition is an element beside its topic, and 100,000 are possible.
+    const topics = numbers.slice(0, PARTS / 2).map((i) => ({ topic: 'orders', partitions: [i] }));
+    const { results } = await client.request([describeLogDirsRequest, describeLogDirsResponse], 4, { topics });
+    expect(results).toHaveLength(1);
+  });
+});

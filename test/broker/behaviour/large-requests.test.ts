@@ -1,0 +1,171 @@
+import { describe, expect, it } from 'vitest';
+import { ErrorCode } from '../../../protocol/errors.ts';
+import { buildBatch } from '../../../protocol/records/builder.ts';
+import { offsetFetchRequest, offsetFetchResponse } from '../../../protocol/schema/09-offset-fetch.ts';
+import type { Decoded } from '../../../protocol/schema/table.ts';
+import { offsetFetch } from '../../../src/broker/handlers/09-offset-fetch.ts';
+import type { BrokerContext } from '../../../src/broker/handlers/context.ts';
+import type { Handler } from '../../../src/broker/handlers/handler.ts';
+import type { RequestContext } from '../../../src/broker/handlers/request-context.ts';
+import { handleLarge } from '../../../src/broker/node/requests/large-requests.ts';
+import { Scheduler } from '../../../src/common/async/scheduler.ts';
+import { SystemClock } from '../../../src/common/platform/clock.ts';
+import * as api from '../../support/apis.ts';
+import { startTestBroker } from '../../support/test-broker.ts';
+import { NEVER_MS } from '../../support/timeouts.ts';
+
+const numbers = Array.from({ length: 30_000 }, (_, i) => i);
+const orders = { topics: [{ name: 'orders', numPartitions: 3, replicationFactor: 1 }] };
+
+describe('a request with thousands of entries', () => {
+  it('is answered as if it were handled at once, while others are served', async () => {
+    const samsa = await startTestBroker();
+    const [client, other] = [await samsa.connect(), await samsa.connect()];
+    await client.request(api.createTopics, 7, orders);
+    const topics = [
+      { name: 'missing', partitions: [{ partitionIndex: 0, timestamp: -1n }] },
+      { name: 'orders', partitions: numbers.map((partitionIndex) => ({ partitionIndex, timestamp: -1n })) },
+      ...numbers.slice(0, 1000).map((i) => ({ name: `missing-${i}`, partitions: [] })),
+    ];
+    const events: string[] = [];
+    const listed = client.request(api.listOffsets, 7, { replicaId: -1, topics });
+    const done = listed.then(() => events.push('large'));
+    await other.request(api.metadata, 12, { topics: [] });
+    events.push('small');
+    await done;
+    expect(events).toEqual(['small', 'large']);
+    const answer = await listed;
+    expect(answer.topics.map(({ name }) => name)).toEqual(topics.map(({ name }) => name));
+    const { partitions } = answer.topics[1]!;
+    expect(partitions.map(({ partitionIndex }) => partitionIndex)).toEqual(numbers);
+    expect(partitions.slice(0, 4).map(({ errorCode }) => errorCode)).toEqual([0, 0, 0, 3]);
+  });
+
+  it('is divided by the transaction APIs too, which would otherwise refuse over 100,000 elements', {
+    tags: 'long',
+  }, async () => {
+    const client = await (await startTestBroker()).connect();
+    const topics = [{ name: 'missing', partitionIndexes: Array.from({ length: 100_001 }, (_, i) => i) }];
+    const described = await client.request(api.describeProducers, 0, { topics });
+    const written = await client.request(api.writeTxnMarkers, 1, { markers: [{ producerId: 1, topics }] });
+    for (const responses of [described.topics, written.markers.flatMap((marker) => marker.topics)]) {
+      expect(responses.map(({ partitions }) => partitions.length)).toEqual([100_001]);
+      expect(responses[0]!.partitions.at(-1)).toMatchObject({
+        partitionIndex: 100_000,
+        errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+      });
+    }
+  });
+
+  it('takes effect before the next one of its connection', async () => {
+    const client = await (await startTestBroker()).connect();
+    await client.request(api.createTopics, 7, orders);
+    const records = buildBatch([{ timestamp: 1, key: null, value: Buffer.from('value') }]);
+    const produce = (indexes: readonly number[]) =>
+      client.request(api.produce, 9, {
+        ...{ acks: 1, timeoutMs: NEVER_MS },
+        topicData: [{ name: 'orders', partitionData: indexes.map((index) => ({ index, records })) }],
+      });
+    const answers = await Promise.all([produce(numbers.slice(0, 5000).reverse()), produce([0])]);
+    const offsets = answers.map(({ responses }) => responses[0]!.partitionResponses.at(-1));
+    expect(offsets).toMatchObject([
+      { index: 0, errorCode: ErrorCode.NONE, baseOffset: 0 },
+      { index: 0, errorCode: ErrorCode.NONE, baseOffset: 1 },
+    ]);
+  });
+
+  it('may exceed the limits of a fetch by one batch, not by one for each piece', { tags: 'long' }, async () => {
+    const client = await (await startTestBroker()).connect();
+    await client.request(api.createTopics, 7, orders);
+    const records = buildBatch([{ timestamp: 1, key: null, value: Buffer.alloc(10_000) }]);
+    await client.request(api.produce, 9, {
+      ...{ acks: 1, timeoutMs: NEVER_MS },
+      topicData: [{ name: 'orders', partitionData: [{ index: 0, records }] }],
+    });
+    const partitions = numbers.map(() => ({ partition: 0, fetchOffset: 0, partitionMaxBytes: 1 }));
+    const { responses } = await client.request(api.fetch, 11, {
+      ...{ maxWaitMs: 0, minBytes: 1, maxBytes: 1 },
+      topics: [{ topic: 'orders', partitions }],
+    });
+    const filled = responses[0]!.partitions.filter((each) => Buffer.concat([each.records ?? []].flat()).length > 0);
+    expect(filled).toHaveLength(1);
+  });
+
+  it('keeps its groups and topics together in the answer', async () => {
+    const client = await (await startTestBroker()).connect();
+    await client.request(api.findCoordinator, 3, { key: 'first', keyType: 0 });
+    const topics = [
+      { name: 'a', partitionIndexes: numbers.slice(0, 1200) },
+      { name: 'b', partitionIndexes: numbers.slice(0, 1300) },
+    ];
+    const { groups } = await client.request([offsetFetchRequest, offsetFetchResponse], 8, {
+      groups: [
+        { groupId: 'first', topics },
+        { groupId: 'second', topics },
+      ],
+    });
+    const sizes = groups.map(({ groupId, topics }) => [
+      groupId,
+      ...topics.map(({ name, partitions }) => `${name} ${partitions.length}`),
+    ]);
+    expect(sizes).toEqual([
+      ['first', 'a 1200', 'b 1300'],
+      ['second', 'a 1200', 'b 1300'],
+    ]);
+  });
+
+  it('does not lose an error of a group that comes in the middle', async () => {
+    let calls = 0;
+    const handler = {
+      ...offsetFetch,
+      handle: ({ groups }: Decoded<typeof offsetFetchRequest>) => ({
+        groups: groups.map(({ groupId, topics }) =>
+          ++calls === 3
+            ? { groupId, errorCode: ErrorCode.UNKNOWN_SERVER_ERROR }
+            : { groupId, topics: topics!.map(({ name }) => ({ name, partitions: [{ partitionIndex: 0 }] })) },
+        ),
+      }),
+    };
+    const topics = [{ name: 'orders', partitionIndexes: numbers.slice(0, 3000) }];
+    const answer = await handleLarge(
+      handler as unknown as Handler,
+      { groups: [{ groupId: 'group', topics }] },
+      3002,
+      new Scheduler(new SystemClock()).slices(),
+      {} as RequestContext,
+      {} as BrokerContext,
+    );
+    expect(answer).toEqual({ groups: [{ groupId: 'group', errorCode: ErrorCode.UNKNOWN_SERVER_ERROR }] });
+  });
+
+  it('does not wait for the records of another one', async () => {
+    const samsa = await startTestBroker();
+    const [client, other] = [await samsa.connect(), await samsa.connect()];
+    await client.request(api.createTopics, 7, orders);
+    // More than a megabyte.
+    const names = numbers.slice(0, 5000).map((i) => `${i}`.padStart(240, 'x'));
+    const partition = { partition: 0, fetchOffset: 0, partitionMaxBytes: 1000 };
+    const fetched = client.request(api.fetch, 11, {
+      ...{ replicaId: -1, maxWaitMs: NEVER_MS, minBytes: 1, maxBytes: 1000, sessionEpoch: -1 },
+      topics: [{ topic: 'orders', partitions: [partition] }],
+      forgottenTopicsData: names.map((topic) => ({ topic, partitions: [] })),
+    });
+    for (let i = 0; i < 50; i++) await other.request(api.metadata, 12, { topics: [] });
+    const { topics } = await other.request(api.metadata, 12, { topics: names.map((name) => ({ name })) });
+    expect(topics).toHaveLength(names.length);
+    const records = buildBatch([{ timestamp: 1, key: null, value: Buffer.from('value') }]);
+    await other.request(api.produce, 9, {
+      ...{ acks: 1, timeoutMs: NEVER_MS },
+      topicData: [{ name: 'orders', partitionData: [{ index: 0, records }] }],
+    });
+    expect((await fetched).responses).toHaveLength(1);
+  });
+
+  it('is refused as a whole if it would change much of the metadata', async () => {
+    const client = await (await startTestBroker()).connect();
+    const topics = [...numbers, ...numbers].map((i) => ({ name: `t${i}`, numPartitions: 1, replicationFactor: 1 }));
+    const created = await client.request(api.createTopics, 7, { topics });
+    expect(new Set(created.topics.map(({ errorCode }) => errorCode))).toEqual(new Set([ErrorCode.POLICY_VIOLATION]));
+    expect((await client.request(api.metadata, 12, { topics: null })).topics).toEqual([]);
+  });
+});

@@ -1,0 +1,35 @@
+import { describe, expect, it } from 'vitest';
+import { metadata } from '../../../src/broker/handlers/03-metadata.ts';
+import type { BrokerContext } from '../../../src/broker/handlers/context.ts';
+import type { RequestContext } from '../../../src/broker/handlers/request-context.ts';
+import { Scheduler } from '../../../src/common/async/scheduler.ts';
+import { SystemClock } from '../../../src/common/platform/clock.ts';
+
+const orders = { name: 'orders', id: 'b3JkZXJzAAAAAAAAAAAAAA', partitions: new Map() };
+const image = { clusterId: 'cluster', topicsByName: new Map([['orders', orders]]) };
+const broker = {
+  ...{ authorizer: null, config: { nodeId: 1 }, scheduler: new Scheduler(new SystemClock()) },
+  image: () => image,
+  liveBrokers: () => [],
+} as unknown as BrokerContext;
+const request = {
+  ...{ topics: null, allowAutoTopicCreation: false },
+  ...{ includeClusterAuthorizedOperations: false, includeTopicAuthorizedOperations: false },
+};
+
+function ask(answerTurn: RequestContext['answerTurn']) {
+  return metadata.handle(request, { apiVersion: 12, answerTurn } as RequestContext, broker);
+}
+
+describe('the metadata of all topics', () => {
+  it('is in memory once for any number of clients', async () => {
+    const answers = await Promise.all([ask(() => true), ask(() => true)]);
+    const [first, second] = answers.map((answer) => answer!.topics![0]);
+    expect(first).toMatchObject({ name: 'orders' });
+    expect(second).toBe(first);
+  });
+
+  it('is collected when the client has taken its earlier answers', async () => {
+    expect(await ask(() => Promise.resolve(false))).toBeNull();
+  });
+});

@@ -1,0 +1,355 @@
+/** OAUTHBEARER on listeners, over HTTP and between nodes. `compat-tests/sasl/oauth.mjs` compares with Apache Kafka. */
+
+import { generateKeyPairSync, verify } from 'node:crypto';
+import { writeFile } from 'node:fs/promises';
+import type { ServerOptions } from 'node:https';
+import { join } from 'node:path';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { ErrorCode } from '../../../protocol/errors.ts';
+import { loadBrokerConfig } from '../../../src/broker/config/load-broker-config.ts';
+import { tokenCheck } from '../../../src/broker/security/sasl/oauth/tokens.ts';
+import { TokenLogins } from '../../../src/broker/security/sasl/token-logins.ts';
+import { BrokerConnection } from '../../../src/client/broker-connection.ts';
+import { clientConfig } from '../../../src/client/client-config.ts';
+import { AdjustableClock } from '../../../src/common/platform/adjustable-clock.ts';
+import { SimulatedClock, SystemClock } from '../../../src/common/platform/clock.ts';
+import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
+import { readUrl } from '../../../src/common/platform/network/web.ts';
+import { systemRandom } from '../../../src/common/platform/random.ts';
+import { startHttp } from '../../services/http/support.ts';
+import * as api from '../../support/apis.ts';
+import { authority } from '../../support/certificates.ts';
+import { StoppedClock } from '../../support/clocks.ts';
+import {
+  AUDIENCE,
+  ISSUER,
+  invalidTokens,
+  signedToken,
+  signingKey,
+  startIdentityProvider,
+} from '../../support/identity-provider.ts';
+import { startTestBroker, type TestBroker } from '../../support/test-broker.ts';
+import { NEVER_MS } from '../../support/timeouts.ts';
+
+const MODULE = 'org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required';
+const LISTENER = {
+  listeners: 'SASL_PLAINTEXT://127.0.0.1:0',
+  'sasl.enabled.mechanisms': 'OAUTHBEARER',
+  'connection.failed.authentication.delay.ms': '0',
+};
+
+async function withProvider(tls?: ServerOptions) {
+  const provider = await startIdentityProvider(tls);
+  onTestFinished(provider.close);
+  const settings = {
+    ...LISTENER,
+    'sasl.oauthbearer.jwks.endpoint.url': `${provider.url}/keys`,
+    'sasl.oauthbearer.expected.issuer': ISSUER,
+    'listener.name.sasl_plaintext.oauthbearer.sasl.oauthbearer.expected.audience': `other,${AUDIENCE}`,
+  };
+  return { provider, settings, key: provider.keys[0]! };
+}
+
+const first = (token: string, id = '') => ({ authBytes: Buffer.from(`n,${id},\x01auth=Bearer ${token}\x01\x01`) });
+
+async function handshaken(samsa: TestBroker) {
+  const client = await samsa.connect();
+  await client.request(api.saslHandshake, 1, { mechanism: 'OAUTHBEARER' });
+  return client;
+}
+
+async function open(port: number, properties: Record<string, string>, clock = new AdjustableClock()) {
+  const all = { 'security.protocol': 'SASL_PLAINTEXT', 'sasl.mechanism': 'OAUTHBEARER', ...properties };
+  const config = clientConfig(new Map(Object.entries(all)), () => '');
+  const connection = await BrokerConnection.open({ host: '127.0.0.1', port }, config, { clock, random: systemRandom });
+  onTestFinished(() => connection.close());
+  return connection;
+}
+
+const load = (settings: Record<string, string>) =>
+  loadBrokerConfig({ set: Object.entries(settings).map((pair) => pair.join('=')) });
+
+describe('a listener', () => {
+  it('lets the user of a token in until it expires, also with a request right behind the token', async () => {
+    const { settings, key } = await withProvider();
+    const authorizer = {
+      'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+      'super.users': 'User:alice',
+    };
+    const client = await handshaken(await startTestBroker({ ...settings, ...authorizer }));
+    const [login, created] = await Promise.all([
+      client.request(api.saslAuthenticate, 2, first(signedToken(key), 'a=alice')),
+      client.request(api.createTopics, 7, { topics: [{ name: 't', numPartitions: 1, replicationFactor: 1 }] }),
+    ]);
+    expect(Number(login.sessionLifetimeMs) / 3_600_000).toBeCloseTo(1, 1);
+    expect(created.topics).toMatchObject([{ errorCode: 0 }]);
+  });
+
+  it('refuses invalid tokens, and logs why without them', async () => {
+    const { settings, key, provider } = await withProvider();
+    const lines: string[] = [];
+    const samsa = await startTestBroker(settings, undefined, lines, { clock: new StoppedClock(Date.now()) });
+    for (const [what, token] of Object.entries(invalidTokens(key))) {
+      const client = await handshaken(samsa);
+      const { authBytes } = await client.request(api.saslAuthenticate, 2, first(token));
+      expect(String(authBytes), what).toBe('{"status":"invalid_token"}');
+      const { errorCode } = await client.request(api.saslAuthenticate, 2, { authBytes: Buffer.of(1) });
+      expect(errorCode, what).toBe(ErrorCode.SASL_AUTHENTICATION_FAILED);
+      await client.closed;
+    }
+    expect(lines.join('\n')).toMatch(/unexpected \\?"iss\\?" claim value[\s\S]*its signature is wrong/);
+    expect(lines.join('\n')).not.toContain('eyJ');
+    expect(provider.keyReads).toBeLessThanOrEqual(3);
+  });
+
+  it('counts a refused token as one failed login, also if the client does not acknowledge the refusal', async () => {
+    const samsa = await startTestBroker((await withProvider()).settings);
+    const failures = async () => {
+      const metrics = await samsa.broker.metrics();
+      return [...metrics.find(({ name }) => name.endsWith('_failed_authentication_total'))!.samples][0]!.value;
+    };
+    const client = await handshaken(samsa);
+    await client.request(api.saslAuthenticate, 2, first('abc'));
+    expect(await failures()).toBe(1);
+    await client.request(api.saslAuthenticate, 2, { authBytes: Buffer.of(1) });
+    expect(await failures()).toBe(1);
+  });
+
+  it('serves no request behind a refused token', async () => {
+    const { settings } = await withProvider();
+    const client = await handshaken(await startTestBroker(settings));
+    void client.request(api.saslAuthenticate, 2, first('abc'));
+    const { topics } = await client.request(api.createTopics, 7, {
+      topics: [{ name: 't', numPartitions: 1, replicationFactor: 1 }],
+    });
+    expect(topics).toMatchObject([{ errorCode: ErrorCode.ILLEGAL_SASL_STATE }]);
+  });
+
+  it('takes unsigned tokens only with a JAAS entry and without keys, and warns of them', async () => {
+    const jaas = {
+      'listener.name.sasl_plaintext.oauthbearer.sasl.jaas.config': `${MODULE} unsecuredValidatorRequiredScope="write";`,
+    };
+    const lines: string[] = [];
+    const { port } = await startTestBroker({ ...LISTENER, ...jaas }, undefined, lines);
+    const login = (scope: string) => ({
+      'sasl.jaas.config': `${MODULE} unsecuredLoginStringClaim_sub="bob" unsecuredLoginListClaim_scope="${scope}";`,
+    });
+    await open(port, login('|read|write'));
+    await expect(open(port, login('|read'))).rejects.toThrow('insufficient_scope');
+    expect(lines.join('\n')).toContain('every client can log in as any user');
+    const signed = await startTestBroker({ ...(await withProvider()).settings, ...jaas });
+    await expect(open(signed.port, login('|write'))).rejects.toThrow('invalid_token');
+  });
+
+  it.each([
+    [{}, /set sasl\.oauthbearer\.jwks\.endpoint\.url=/],
+    [{ 'sasl.oauthbearer.jwks.endpoint.url': '/keys.json' }, /begins with https:/],
+    [{ 'sasl.oauthbearer.jwks.endpoint.url': 'file:/keys.json' }, /set sasl\.oauthbearer\.expected\.issuer/],
+    [
+      { 'sasl.oauthbearer.jwks.endpoint.url': 'file:/keys.json', 'sasl.oauthbearer.expected.issuer': 'x' },
+      /expected\.audience/,
+    ],
+    [{ 'sasl.oauthbearer.jwt.validator.class': 'my.Validator' }, /is Java/],
+  ])('does not start with %j', (settings, message) => {
+    expect(() => load({ ...LISTENER, ...settings })).toThrow(message);
+  });
+});
+
+it.each([
+  ['signed with an unknown key', 'its key is not one of the identity provider'],
+  ['that is no JWT', 'it is malformed, or its algorithm is not allowed'],
+  ['with a symmetric algorithm', 'it is malformed, or its algorithm is not allowed'],
+])('a token %s is rejected with the reason', async (what, reason) => {
+  const { settings, key } = await withProvider();
+  const { oauth } = load(settings).config.listeners[0]!.sasl!.mechanisms[0]!;
+  const check = tokenCheck(oauth!, new SimulatedClock(Date.now()), silentLogger);
+  await expect(check(invalidTokens(key)[what]!)).rejects.toThrow(reason);
+});
+
+it("the provider's keys are read again for a new key and after some time, and stay while it is down", async () => {
+  const { settings, provider, key } = await withProvider();
+  const clock = new SimulatedClock(Date.now());
+  const { config, warnings } = load({ ...settings, 'sasl.oauthbearer.jwks.endpoint.refresh.ms': '60000' });
+  expect(warnings).toEqual([]);
+  const check = tokenCheck(config.listeners[0]!.sasl!.mechanisms[0]!.oauth!, clock, silentLogger);
+  const isValid = (token: string) => check(token).then(Boolean, () => false);
+  const next = signingKey('next');
+  expect(await isValid(signedToken(key))).toBe(true);
+  provider.keys = [key, next];
+  expect(await isValid(signedToken(next))).toBe(false);
+  await clock.advance(10_000);
+  expect([await isValid(signedToken(next)), await isValid(signedToken(next, {}, { kid: undefined }))]).toEqual([
+    true,
+    true,
+  ]);
+  provider.keys = [next];
+  provider.isDown = true;
+  await clock.advance(60_000);
+  expect(await isValid(signedToken(key))).toBe(true);
+  provider.isDown = false;
+  await clock.advance(10_000);
+  expect([await isValid(signedToken(key)), provider.keyReads]).toEqual([false, 3]);
+});
+
+it('an address that cannot be read is named without its secrets', async () => {
+  const failure = await readUrl('http://name:secret@127.0.0.1:1/keys?key=secret', { timeoutMs: NEVER_MS }).catch(
+    String,
+  );
+  expect(failure).toContain('http://127.0.0.1:1/keys cannot be read');
+  expect(failure).not.toContain('secret');
+});
+
+it('a GET follows redirects that keep the protocol, and a POST follows none', async () => {
+  const { url } = (await withProvider()).provider;
+  const timeoutMs = 60_000;
+  expect(await readUrl(`${url}/redirect?/keys`, { timeoutMs })).toContain('"kid":"first"');
+  await expect(readUrl(`${url}/redirect?file:///keys`, { timeoutMs })).rejects.toThrow('status 307');
+  const form = new URLSearchParams({ assertion: 'secret' });
+  await expect(readUrl(`${url}/redirect?/token`, { timeoutMs, form })).rejects.toThrow('status 307');
+});
+
+describe('an identity provider with a private certificate authority', () => {
+  const ca = authority();
+  const quoted = (pem: string) => `"${pem.replace(/\r?\n/g, '\\n')}"`;
+  const truststore = `ssl.truststore.type="PEM" ssl.truststore.certificates=${quoted(ca.cert)}`;
+  const own = ca.issue({ CN: 'node' });
+  const keystore = `ssl.keystore.type="PEM" ssl.keystore.certificate.chain=${quoted(own.cert)} ssl.keystore.key=${quoted(own.key)}`;
+  const mutualTls = { ...ca.issue({ CN: 'provider' }), ca: ca.cert, requestCert: true };
+  const JAAS = 'listener.name.sasl_plaintext.oauthbearer.sasl.jaas.config';
+
+  it.each([
+    ['is trusted with the truststore in the JAAS entry', ca.issue({ CN: 'provider' }), truststore, true],
+    ['is not trusted without it', ca.issue({ CN: 'provider' }), '', false],
+    ['is not trusted under another host name', ca.issue({ CN: 'provider' }, ['other']), truststore, false],
+    ['gets the client certificate in the JAAS entry', mutualTls, `${truststore} ${keystore}`, true],
+    ['refuses a broker without that certificate', mutualTls, truststore, false],
+  ])('%s', async (_, tls, options, isAccepted) => {
+    const { settings, key } = await withProvider(tls);
+    const { config } = load({ ...settings, [JAAS]: `${MODULE} ${options};` });
+    const check = tokenCheck(config.listeners[0]!.sasl!.mechanisms[0]!.oauth!, new SystemClock(), silentLogger);
+    expect(await check(signedToken(key)).then(Boolean, () => false)).toBe(isAccepted);
+  });
+
+  it('issues tokens to a client with the same options', async () => {
+    const { settings, provider } = await withProvider(mutualTls);
+    const jaas = `${MODULE} clientId="node" clientSecret="node-secret" ${truststore} ${keystore};`;
+    const { port } = await startTestBroker({ ...settings, [JAAS]: jaas });
+    await open(port, { 'sasl.oauthbearer.token.endpoint.url': `${provider.url}/token`, 'sasl.jaas.config': jaas });
+    expect(provider.forms).toEqual([{ grant_type: 'client_credentials' }]);
+  });
+});
+
+it('HTTP takes the same tokens', async () => {
+  const { settings, key } = await withProvider();
+  const { url } = await startHttp(settings);
+  const get = (authorization: string) => fetch(`${url}/topics`, { headers: { authorization } });
+  expect([(await get(`Bearer ${signedToken(key)}`)).status, (await get('Basic YTpi')).status]).toEqual([200, 401]);
+  for (const [what, token] of Object.entries(invalidTokens(key))) {
+    const { status, headers } = await get(`bearer ${token}`);
+    expect([status, headers.get('www-authenticate')], what).toEqual([401, 'Bearer realm="Samsa"']);
+  }
+});
+
+it('an HTTP login with a cached token ends when the token expires', async () => {
+  const clock = new SimulatedClock(0);
+  const principal = { type: 'User', name: 'alice', tokenAuthenticated: false };
+  const logins = new TokenLogins(async () => ({ principal, expiresAtMs: 1000 }), clock);
+  const login = await logins.verify('token');
+  await clock.advance(999);
+  expect([login.holds(), logins.known('token')]).toEqual([true, login]);
+  await clock.advance(1);
+  expect([login.holds(), logins.known('token')]).toEqual([false, undefined]);
+});
+
+describe('our client', () => {
+  const credentials = (url: string, secret: string) => ({
+    'sasl.oauthbearer.token.endpoint.url': `${url}/token`,
+    'sasl.oauthbearer.client.credentials.client.id': 'node',
+    'sasl.oauthbearer.client.credentials.client.secret': secret,
+  });
+
+  it('logs in again with a new token before its session ends, and keeps the order of its requests', async () => {
+    const { settings, provider } = await withProvider();
+    const samsa = await startTestBroker(settings);
+    const clock = new AdjustableClock(new SystemClock());
+    const connection = await open(samsa.port, credentials(provider.url, 'node-secret'), clock);
+    await clock.advance(3_300_000);
+    const create = () =>
+      connection.send(api.createTopics, { topics: [{ name: 't', numPartitions: 1, replicationFactor: 1 }] });
+    const answers = await Promise.all([create(), create()]);
+    expect(answers.map(({ topics }) => topics[0]!.errorCode)).toEqual([0, ErrorCode.TOPIC_ALREADY_EXISTS]);
+    const again = (await samsa.broker.metrics()).find(({ name }) =>
+      name.endsWith('successful_reauthentication_total'),
+    )!;
+    expect([[...again.samples][0]!.value, provider.forms.length]).toEqual([1, 2]);
+    await expect(open(samsa.port, credentials(provider.url, 'wrong'))).rejects.toThrow(
+      /no token.*status 401.*invalid_client/,
+    );
+  });
+
+  it('gives up a new login whose token function never returns, and with it the requests that wait', async () => {
+    const { settings, key } = await withProvider();
+    const { port } = await startTestBroker({ ...settings, 'connections.max.reauth.ms': '600000' });
+    const clock = new AdjustableClock();
+    const tokens = [await signedToken(key)];
+    let onAsked = (): void => {};
+    const asked = new Promise<void>((resolve) => {
+      onAsked = resolve;
+    });
+    const token = () => tokens.pop() ?? new Promise<string>(() => onAsked());
+    const config = { ...clientConfig(new Map(), () => ''), sasl: { mechanism: 'OAUTHBEARER', token } as const };
+    const connection = await BrokerConnection.open({ host: '127.0.0.1', port }, config, {
+      clock,
+      random: systemRandom,
+    });
+    await clock.advance(550_000);
+    const waiting = connection.send(api.metadata, { topics: [] }).catch((failure: Error) => String(failure.cause));
+    await asked;
+    await clock.advance(config.requestTimeoutMs);
+    expect(await waiting).toContain('the token function did not return');
+    expect(connection.isClosed).toBe(true);
+  });
+
+  it('signs an assertion for its token (KIP-1139)', async () => {
+    const { settings, provider } = await withProvider();
+    const { port, directory } = await startTestBroker(settings);
+    const { privateKey, publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
+    await writeFile(join(directory, 'key.pem'), privateKey.export({ type: 'pkcs8', format: 'pem' }));
+    await open(port, {
+      'sasl.oauthbearer.token.endpoint.url': `${provider.url}/token`,
+      'sasl.oauthbearer.jwt.retriever.class': 'org.apache.kafka.common.security.oauthbearer.JwtBearerJwtRetriever',
+      'sasl.oauthbearer.assertion.private.key.file': join(directory, 'key.pem'),
+      'sasl.oauthbearer.assertion.algorithm': 'ES256',
+      'sasl.oauthbearer.assertion.claim.sub': 'job',
+    });
+    const { grant_type, assertion = '' } = provider.forms[0]!;
+    const [header, payload = '', signature = ''] = assertion.split('.');
+    expect(grant_type).toBe('urn:ietf:params:oauth:grant-type:jwt-bearer');
+    expect(JSON.parse(Buffer.from(payload, 'base64url').toString())).toMatchObject({ sub: 'job' });
+    const key = { key: publicKey, dsaEncoding: 'ieee-p1363' } as const;
+    expect(verify('sha256', Buffer.from(`${header}.${payload}`), key, Buffer.from(signature, 'base64url'))).toBe(true);
+  });
+
+  it('lets nodes replicate with tokens', async () => {
+    const { settings, provider } = await withProvider();
+    const shared = {
+      ...settings,
+      ...credentials(provider.url, 'node-secret'),
+      listeners: 'SASL_PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0',
+      'controller.listener.names': 'CONTROLLER',
+      'listener.security.protocol.map': 'SASL_PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT',
+      'inter.broker.listener.name': 'SASL_PLAINTEXT',
+      'sasl.oauthbearer.expected.audience': AUDIENCE,
+      'sasl.mechanism.inter.broker.protocol': 'OAUTHBEARER',
+      'sasl.mechanism.controller.protocol': 'OAUTHBEARER',
+    };
+    const { broker } = await startTestBroker(shared);
+    const { port } = broker.boundListeners.find(({ name }) => name === 'CONTROLLER')!;
+    await startTestBroker({ ...shared, 'node.id': '2', 'controller.quorum.bootstrap.servers': `127.0.0.1:${port}` });
+    const client = broker.localClient();
+    await client.createTopics([
+      { name: 't', numPartitions: 1, replicationFactor: 2, configs: { 'min.insync.replicas': 2 } },
+    ]);
+    await expect.poll(async () => (await client.produce('t', [{ value: 'x' }]))[0]!.error).toBe(null);
+  });
+});

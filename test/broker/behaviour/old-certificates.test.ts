@@ -1,0 +1,113 @@
+/** Certificates that Java 17 accepts, and so Apache Kafka, although OpenSSL's defaults refuse them. */
+import { once } from 'node:events';
+import { request } from 'node:https';
+import { DEFAULT_CIPHERS, getCiphers } from 'node:tls';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { nodeTls } from '../../../src/broker/config/security/client-tls.ts';
+import { Settings } from '../../../src/broker/config/settings.ts';
+import { BrokerConnection } from '../../../src/client/broker-connection.ts';
+import { SystemClock } from '../../../src/common/platform/clock.ts';
+import { oldCertificates } from '../../../src/common/platform/network/certificate-rules.ts';
+import type { ClientTls } from '../../../src/common/platform/network/network.ts';
+import { systemRandom } from '../../../src/common/platform/random.ts';
+import { startHttp } from '../../services/http/support.ts';
+import * as api from '../../support/apis.ts';
+import { authority, type Issued } from '../../support/certificates.ts';
+import { startTestBroker } from '../../support/test-broker.ts';
+import { NEVER_MS } from '../../support/timeouts.ts';
+
+const ca = authority();
+const old = { digest: 'sha1', rsaBits: 1024 } as const;
+const broker = ca.issue({ CN: 'broker' }, ['localhost'], old);
+const alice = ca.issue({ CN: 'alice' }, ['localhost'], old);
+
+const pem = (text: string): string => text.replaceAll('\r\n', '\n');
+const stores = (shown: Issued): Record<string, string> => ({
+  'ssl.keystore.type': 'PEM',
+  'ssl.keystore.certificate.chain': pem(shown.cert),
+  'ssl.keystore.key': pem(shown.key),
+  'ssl.truststore.type': 'PEM',
+  'ssl.truststore.certificates': pem(ca.cert),
+});
+
+async function start(shown: Issued, more: Record<string, string> = {}) {
+  const lines: string[] = [];
+  const settings = { listeners: 'SSL://127.0.0.1:0', ...stores(shown), 'ssl.client.auth': 'required', ...more };
+  const { broker: started } = await startTestBroker(
+    { ...settings, 'inter.broker.listener.name': 'SSL' },
+    undefined,
+    lines,
+  );
+  return { lines, port: started.boundListeners[0]!.port };
+}
+
+async function clusterIdAt(port: number, tls: ClientTls): Promise<string | null> {
+  const connection = await BrokerConnection.open(
+    { host: 'localhost', port },
+    { clientId: 'old', sasl: undefined, tls, requestTimeoutMs: NEVER_MS, connectTimeoutMs: NEVER_MS },
+    { clock: new SystemClock(), random: systemRandom },
+  );
+  onTestFinished(() => connection.close());
+  return (await connection.send(api.metadata, { topics: [] })).clusterId;
+}
+
+test('a listener presents them, accepts them from clients and nodes, and logs what is outdated', async () => {
+  const { port, lines } = await start(broker);
+  const client = { ...alice, ca: ca.cert, verifiesHostName: true };
+  expect(await clusterIdAt(port, client)).toEqual(expect.any(String));
+  const node = await nodeTls(new Settings(new Map(Object.entries(stores(broker)))), 'SSL');
+  expect(await clusterIdAt(port, node)).toEqual(expect.any(String));
+  expect(lines.filter((line) => line.startsWith('old certificates'))).toEqual([
+    expect.stringContaining('CN=broker has a signature with SHA-1 and an RSA key of 1024 bits'),
+  ]);
+});
+
+test('HTTP over TLS shows them, too', async () => {
+  const { http } = await startHttp({
+    ...{ listeners: 'PLAINTEXT://127.0.0.1:0', 'http.listeners': 'https://127.0.0.1:0' },
+    ...stores(broker),
+  });
+  const { port } = http.listeners[0]!;
+  const asked = request({
+    ...{ host: '127.0.0.1', port, path: '/ready', servername: 'localhost', ca: ca.cert, agent: false },
+    ciphers: `${DEFAULT_CIPHERS}:@SECLEVEL=0`,
+  });
+  asked.end();
+  const [answer] = await once(asked, 'response');
+  expect(answer.resume().statusCode).toBe(200);
+});
+
+describe('what Java refuses is refused', () => {
+  test.each([
+    ['a signature with MD5', { digest: 'md5' }],
+    ['an RSA key of only 768 bits', { rsaBits: 768 }],
+  ] as const)('%s', async (fault, strength) => {
+    const weak = ca.issue({ CN: 'weak' }, ['localhost'], strength);
+    const { port, lines } = await start(broker);
+    await expect(clusterIdAt(port, { ...weak, ca: ca.cert, verifiesHostName: true })).rejects.toThrow();
+    expect(lines).toContainEqual(expect.stringMatching(new RegExp(`^TLS handshake failed: .*not trusted.* ${fault}`)));
+    const { port: weakPort } = await start(weak);
+    const seen = clusterIdAt(weakPort, { ...alice, ca: ca.cert, verifiesHostName: false });
+    await expect(seen).rejects.toMatchObject({ cause: { message: expect.stringContaining(fault) } });
+  });
+});
+
+test.each([
+  'TLS_AES_256_GCM_SHA384',
+  'TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384',
+  // Some builds of Node leave it out.
+  ...(getCiphers().includes('dhe-rsa-aes256-gcm-sha384') ? ['TLS_DHE_RSA_WITH_AES_256_GCM_SHA384'] : []),
+])('the suite %s alone is spoken if it is configured', async (suite) => {
+  const suites = { 'ssl.cipher.suites': suite };
+  const { port } = await start(broker, suites);
+  const client = { ...alice, ca: ca.cert, verifiesHostName: true };
+  const settings = new Settings(new Map(Object.entries({ ...stores(alice), ...suites })));
+  expect(await clusterIdAt(port, await nodeTls(settings, 'SSL'))).toEqual(expect.any(String));
+  await expect(
+    clusterIdAt(port, { ...client, ciphers: 'ECDHE-RSA-AES128-GCM-SHA256', maxVersion: 'TLSv1.2' }),
+  ).rejects.toThrow();
+});
+
+test('new certificates cause no warning, nor does the signature of a root', { tags: 'long' }, () => {
+  expect(oldCertificates([ca.cert, ca.issue({ CN: 'new' }).cert])).toEqual([]);
+});

@@ -1,0 +1,69 @@
+/** A broker that may not write to its log dir says whose it is, and the command that mends it. */
+import { spawn } from 'node:child_process';
+import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, it, onTestFinished } from 'vitest';
+
+const MAIN = join(import.meta.dirname, '../../../dist/cli/main.js');
+const NOBODY = 65_534;
+const isRoot = process.getuid?.() === 0;
+
+/** A directory that everybody may enter. */
+function place(): string {
+  const path = mkdtempSync(join(tmpdir(), 'samsa-refused-'));
+  chmodSync(path, 0o755);
+  onTestFinished(() => rmSync(path, { recursive: true, force: true }));
+  return path;
+}
+
+async function failedStart(directory: string, ...more: string[]): Promise<string> {
+  const args = [MAIN, 'start', '--set', 'listeners=PLAINTEXT://127.0.0.1:0', '--set', `log.dirs=${directory}`, ...more];
+  const child = spawn(process.execPath, args, {
+    stdio: 'pipe',
+    cwd: '/',
+    ...(isRoot ? { uid: NOBODY, gid: NOBODY } : {}),
+  });
+  let output = '';
+  for (const stream of [child.stdout, child.stderr]) {
+    stream.on('data', (chunk) => {
+      output += chunk;
+    });
+  }
+  const code = await new Promise((resolve) => child.once('close', resolve));
+  expect(code, output).toBe(more.length === 0 ? 1 : 2);
+  // Once.
+  expect(output.match(/chown|a directory is needed/g)).toHaveLength(1);
+  return output;
+}
+
+it.runIf(isRoot)('a volume of another user: whose it is, who the broker is, and chown', async () => {
+  const directory = join(place(), 'data');
+  mkdirSync(directory);
+  const output = await failedStart(directory);
+  expect(output).toContain(`the broker runs as user ${NOBODY}, and ${directory} belongs to user 0`);
+  expect(output).toContain(`chown -R ${NOBODY} ${directory}`);
+});
+
+it.runIf(isRoot)('files that root left in it: the same', async () => {
+  const directory = place();
+  chmodSync(directory, 0o777);
+  writeFileSync(join(directory, '.lock'), '');
+  const output = await failedStart(directory);
+  expect(output).toContain(`${join(directory, '.lock')} belongs to user 0`);
+  expect(output).toContain(`chown -R ${NOBODY} ${directory}`);
+});
+
+it.runIf(isRoot)('a configuration file of another user: the same', async () => {
+  const directory = place();
+  const file = join(directory, 'server.properties');
+  writeFileSync(file, '', { mode: 0o600 });
+  expect(await failedStart(join(directory, 'data'), file)).toContain(`${file} belongs to user 0`);
+});
+
+it('a file in its place', async () => {
+  const file = join(place(), 'data');
+  writeFileSync(file, '');
+  chmodSync(file, 0o777);
+  expect(await failedStart(file)).toContain(`${file} is a file, and a directory is needed`);
+});

@@ -1,0 +1,162 @@
+import { describe, expect, it } from 'vitest';
+import { codec } from '../../../protocol/codec.ts';
+import { ErrorCode } from '../../../protocol/errors.ts';
+import { responseHeader } from '../../../protocol/schema/response-header.ts';
+import type { Decoded, Encodable, Message } from '../../../protocol/schema/table.ts';
+import { Reader } from '../../../protocol/wire/reader.ts';
+import { loadBrokerConfig } from '../../../src/broker/config/load-broker-config.ts';
+import { Broker } from '../../../src/broker/node/broker.ts';
+import { TimerHeap } from '../../../src/common/collections/timer-heap.ts';
+import { SystemClock } from '../../../src/common/platform/clock.ts';
+import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
+import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
+import * as api from '../../support/apis.ts';
+import { eventually } from '../../support/eventually.ts';
+import { encodeFrame, type RawClient } from '../../support/raw-client.ts';
+import { startTestBroker } from '../../support/test-broker.ts';
+import { NEVER_MS } from '../../support/timeouts.ts';
+
+const COMMITS = 200;
+
+/** One of several requests that are sent before the first is answered; its version is flexible. */
+async function pipelined<Req extends Message, Res extends Message>(
+  client: RawClient,
+  [request, response]: readonly [Req, Res],
+  version: number,
+  body: Encodable<Req>,
+): Promise<Decoded<Res>> {
+  const reader = new Reader(await client.sendFrame(encodeFrame(request, version, 1, body)));
+  codec(responseHeader, 1).decode(reader);
+  return codec(response, version).decode(reader);
+}
+
+function join(client: RawClient, memberId: string) {
+  return pipelined(client, api.joinGroup, 9, {
+    groupId: 'workers',
+    memberId,
+    sessionTimeoutMs: NEVER_MS,
+    rebalanceTimeoutMs: 60_000,
+    protocolType: 'consumer',
+    protocols: [{ name: 'range', metadata: Buffer.alloc(0) }],
+  });
+}
+
+function commit(client: RawClient, committedOffset: number) {
+  return pipelined(client, api.offsetCommit, 8, {
+    groupId: 'readers',
+    generationIdOrMemberEpoch: -1,
+    memberId: '',
+    topics: [{ name: 'orders', partitions: [{ partitionIndex: 0, committedOffset }] }],
+  });
+}
+
+/** Starts a broker on the same disk again and again. */
+function startsOn(takeTime: () => Promise<void>) {
+  const fs = new MemoryFileSystem({ takeTime });
+  const { config } = loadBrokerConfig({ set: ['listeners=PLAINTEXT://127.0.0.1:0', 'log.dirs=/data'] });
+  return {
+    start: (signal?: AbortSignal) => Broker.start({ config, logger: silentLogger, fs, signal }),
+    /** Of the last clean stop; null after any other end. */
+    epochOfCleanStop: (): unknown => {
+      const marker = fs.startup.readFile('/data/.kafka_cleanshutdown');
+      return marker === null ? null : JSON.parse(marker.toString()).brokerEpoch;
+    },
+  };
+}
+
+describe('a stop', () => {
+  it('in the middle of a start leaves the directory as clean as it was', async () => {
+    let untilAbort = Number.POSITIVE_INFINITY;
+    let stopping = new AbortController();
+    const { start, epochOfCleanStop } = startsOn(async () => {
+      if (untilAbort-- === 0) stopping.abort(new Error('stopped'));
+    });
+    const first = await start();
+    await first.localClient().produce('orders', [{ value: 'a' }]);
+    await first.stop();
+    let epoch = Number(epochOfCleanStop());
+    expect(epoch).toBeGreaterThan(0);
+    let aborted = 0;
+    for (; ; aborted++) {
+      untilAbort = aborted;
+      stopping = new AbortController();
+      const started = await start(stopping.signal).catch(() => undefined);
+      if (started !== undefined) {
+        await started.stop();
+        break;
+      }
+      // A new epoch if the broker had registered.
+      expect(epochOfCleanStop()).toBeGreaterThanOrEqual(epoch);
+      epoch = Number(epochOfCleanStop());
+    }
+    expect(aborted).toBeGreaterThan(10);
+  });
+
+  it('leaves no timer, which would keep the process alive', async () => {
+    const clock = new TimerHeap(new SystemClock());
+    const { config } = loadBrokerConfig({ set: ['listeners=PLAINTEXT://127.0.0.1:0', 'log.dirs=/data'] });
+    const broker = await Broker.start({ config, logger: silentLogger, fs: new MemoryFileSystem(), clock });
+    // For a moment there may be none, between a late timer and the next one.
+    await eventually(() => expect(clock.size).toBeGreaterThan(0));
+    await broker.stop();
+    expect(clock.size).toBe(0);
+  });
+
+  it('completes accepted commits, and answers members that wait for a rebalance', async () => {
+    const samsa = await startTestBroker();
+    const [waiting, syncing, busy] = await Promise.all([samsa.connect(), samsa.connect(), samsa.connect()]);
+    await busy.request(api.createTopics, 7, { topics: [{ name: 'orders', numPartitions: 1, replicationFactor: 1 }] });
+    await busy.request(api.findCoordinator, 4, { keyType: 0, coordinatorKeys: ['workers', 'readers'] });
+    const { memberId } = await join(syncing, '');
+    const first = await join(syncing, memberId);
+    expect(first).toMatchObject({ errorCode: ErrorCode.NONE, leader: memberId });
+    await pipelined(syncing, api.syncGroup, 5, {
+      groupId: 'workers',
+      memberId,
+      generationId: first.generationId,
+      protocolType: first.protocolType,
+      protocolName: first.protocolName,
+      assignments: [],
+    });
+    // Waits for the member that is there to join again.
+    const other = await join(waiting, '');
+    const parked = join(waiting, other.memberId);
+    const isRebalancing = async () => {
+      const { generationId } = first;
+      const beat = await pipelined(syncing, api.heartbeat, 4, { groupId: 'workers', memberId, generationId });
+      return beat.errorCode === ErrorCode.REBALANCE_IN_PROGRESS;
+    };
+    while (!(await isRebalancing()));
+    const commits = Array.from({ length: COMMITS }, (_, offset) => commit(busy, offset));
+    await commits[0];
+    const stopped = samsa.broker.stop();
+    expect(await parked).toMatchObject({ errorCode: ErrorCode.NOT_COORDINATOR });
+    const answers = await Promise.allSettled(commits);
+    await stopped;
+    const errors = answers.map((answer) =>
+      answer.status === 'fulfilled' ? answer.value.topics[0]!.partitions[0]!.errorCode : 'closed',
+    );
+    const answered = errors.filter((error) => error !== 'closed');
+    expect(new Set(answered)).toEqual(new Set([ErrorCode.NONE]));
+    // What was not accepted any more is the end of the line, not a hole in it.
+    expect(errors.slice(0, answered.length)).toEqual(answered);
+
+    const again = await (await samsa.restart()).connect();
+    await again.request(api.findCoordinator, 4, { keyType: 0, coordinatorKeys: ['readers'] });
+    const { groups } = await again.request(api.offsetFetch, 8, {
+      groups: [{ groupId: 'readers', topics: [{ name: 'orders', partitionIndexes: [0] }] }],
+    });
+    expect(groups[0]!.topics[0]!.partitions[0]!.committedOffset).toBe(answered.length - 1);
+  });
+});
+
+describe('a second broker', () => {
+  it('on the same directory is refused while the first runs, and starts after it', async () => {
+    const samsa = await startTestBroker();
+    await expect(startTestBroker({}, samsa.directory)).rejects.toThrow(
+      `${samsa.directory} is in use by another broker (process ${process.pid})`,
+    );
+    await (await samsa.connect()).request(api.metadata, 12, { topics: null });
+    await samsa.restart();
+  });
+});

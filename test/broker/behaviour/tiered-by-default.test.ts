@@ -1,0 +1,96 @@
+/**
+ * `samsa.remote.storage` makes new topics tiered. Declarative tools (Terraform, Strimzi) compare a topic's own configs with what
+ * the user declared, and remove the rest, so this default must not be among them.
+ */
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { ErrorCode } from '../../../protocol/errors.ts';
+import { alterConfigsRequest, alterConfigsResponse } from '../../../protocol/schema/33-alter-configs.ts';
+import { startBroker } from '../../../src/index.ts';
+import * as api from '../../support/apis.ts';
+import { NEVER_MS } from '../../support/timeouts.ts';
+
+const ENABLE = 'remote.storage.enable';
+/** Kafka's `ConfigSource`. */
+const [TOPIC_CONFIG, DEFAULT_CONFIG] = [1, 5];
+const INHERITED = { value: 'true', configSource: DEFAULT_CONFIG };
+const TOPIC = { resourceType: 2, resourceName: 'orders' };
+
+type Configs = Readonly<Record<string, string>>;
+const listOf = (configs: Configs) => Object.entries(configs).map(([name, value]) => ({ name, value }));
+
+async function topicWith(configs: Configs, ofBroker: Configs = {}) {
+  const broker = await startBroker({ configs: { 'samsa.remote.storage': 'file:///bucket', ...ofBroker } });
+  onTestFinished(() => broker.close());
+  const { client } = broker;
+  const topics = [{ name: 'orders', numPartitions: 1, replicationFactor: 1, configs: listOf(configs) }];
+  const [created] = (await client.request(api.createTopics, 7, { topics, timeoutMs: NEVER_MS })).topics;
+  return {
+    created: created?.configs?.find(({ name }) => name === ENABLE),
+    async described() {
+      const resources = [{ ...TOPIC, configurationKeys: [ENABLE] }];
+      return (await client.request(api.describeConfigs, 4, { resources, includeSynonyms: true })).results[0]
+        ?.configs[0];
+    },
+    async replace(all: Configs) {
+      const resources = [{ ...TOPIC, configs: listOf(all) }];
+      return (await client.request([alterConfigsRequest, alterConfigsResponse], 2, { resources })).responses[0];
+    },
+    async remove(name: string) {
+      const resources = [{ ...TOPIC, configs: [{ name, configOperation: 1, value: null }] }];
+      return (await client.request(api.incrementalAlterConfigs, 1, { resources })).responses[0];
+    },
+  };
+}
+
+describe('a topic that is tiered by default', () => {
+  it('reports a default in CreateTopics and DescribeConfigs', async () => {
+    const topic = await topicWith({});
+    expect(topic.created).toMatchObject(INHERITED);
+    expect(await topic.described()).toMatchObject({ ...INHERITED, synonyms: [] });
+  });
+
+  it('stays tiered when its configs are replaced, or the config is deleted', async () => {
+    const topic = await topicWith({});
+    expect(await topic.replace({ 'retention.ms': '1000' })).toMatchObject({ errorCode: 0 });
+    expect(await topic.remove(ENABLE)).toMatchObject({ errorCode: 0 });
+    // This would delete the remote records if the missing config meant false.
+    expect(await topic.replace({ 'remote.log.delete.on.disable': 'true' })).toMatchObject({ errorCode: 0 });
+    expect(await topic.described()).toMatchObject(INHERITED);
+  });
+
+  it("accepts a retention below the broker's local retention, but not below its own", async () => {
+    const topic = await topicWith({}, { 'log.local.retention.ms': '5000', 'log.remote.copy.lag.ms': '2000' });
+    expect(await topic.replace({ 'retention.ms': '1000' })).toMatchObject({ errorCode: 0 });
+    expect(await topic.replace({ 'retention.ms': '1000', 'local.retention.ms': '5000' })).toMatchObject({
+      errorCode: ErrorCode.INVALID_CONFIG,
+    });
+  });
+
+  it('ends tiering only on request, and explains why it cannot be compacted', async () => {
+    const topic = await topicWith({});
+    const compacted = { 'cleanup.policy': 'compact' };
+    expect((await topic.replace(compacted))?.errorMessage).toMatch(
+      /samsa\.remote\.storage.*remote\.storage\.enable=false/,
+    );
+    expect(await topic.replace({ [ENABLE]: 'false' })).toMatchObject({ errorCode: ErrorCode.INVALID_CONFIG });
+    const disabled = { [ENABLE]: 'false', 'remote.log.delete.on.disable': 'true' };
+    expect(await topic.replace({ ...compacted, ...disabled })).toMatchObject({ errorCode: 0 });
+    expect(await topic.described()).toMatchObject({ value: 'false', configSource: TOPIC_CONFIG });
+  });
+});
+
+describe('a topic that sets remote.storage.enable=true', () => {
+  it('reports its own config, and the default after the config is deleted', async () => {
+    const topic = await topicWith({ [ENABLE]: 'true' });
+    expect([topic.created, await topic.described()]).toMatchObject(
+      Array(2).fill({ value: 'true', configSource: TOPIC_CONFIG }),
+    );
+    expect(await topic.remove(ENABLE)).toMatchObject({ errorCode: 0 });
+    expect(await topic.described()).toMatchObject(INHERITED);
+  });
+
+  it('cannot lose the config if the broker has no such default, as in Kafka', async () => {
+    const topic = await topicWith({ [ENABLE]: 'true' }, { 'samsa.remote.storage.for.new.topics': 'false' });
+    expect((await topic.replace({}))?.errorMessage).toContain('without deleting remote data');
+  });
+});

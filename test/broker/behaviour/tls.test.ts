@@ -1,0 +1,270 @@
+import { X509Certificate } from 'node:crypto';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { connect as connectTcp } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { connect, type TLSSocket } from 'node:tls';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { ErrorCode } from '../../../protocol/errors.ts';
+import { loadBrokerConfig } from '../../../src/broker/config/load-broker-config.ts';
+import { BrokerConnection } from '../../../src/client/broker-connection.ts';
+import { SystemClock } from '../../../src/common/platform/clock.ts';
+import type { ClientTls } from '../../../src/common/platform/network/network.ts';
+import { systemRandom } from '../../../src/common/platform/random.ts';
+import * as api from '../../support/apis.ts';
+import { authority, type Issued } from '../../support/certificates.ts';
+import { eventually } from '../../support/eventually.ts';
+import type { RawClient } from '../../support/raw-client.ts';
+import { startTestBroker } from '../../support/test-broker.ts';
+import { NEVER_MS } from '../../support/timeouts.ts';
+
+const ca = authority();
+const broker = ca.issue({ CN: 'broker' });
+const alice = ca.issue({ C: 'DE', O: 'Example', CN: 'alice' });
+const untrusted = authority('another authority').issue({ CN: 'mallory' });
+const BROKER = 4;
+
+async function keystoreFile(...stores: Issued[]): Promise<string> {
+  const directory = await mkdtemp(join(tmpdir(), 'samsa-tls-'));
+  onTestFinished(() => rm(directory, { recursive: true }));
+  const location = join(directory, 'keystore.pem');
+  await writeFile(location, stores.map(({ key, cert }) => key + cert).join(''));
+  return location;
+}
+
+async function startTls(settings: Record<string, string> = {}, lines: string[] = []) {
+  const location = await keystoreFile(broker);
+  const started = await startTestBroker(
+    {
+      listeners: 'PLAINTEXT://127.0.0.1:0,SSL://127.0.0.1:0',
+      'listener.name.ssl.ssl.keystore.type': 'PEM',
+      'listener.name.ssl.ssl.keystore.location': location,
+      'listener.name.ssl.ssl.truststore.type': 'PEM',
+      'listener.name.ssl.ssl.truststore.certificates': ca.cert.replaceAll('\r\n', '\n'),
+      ...settings,
+    },
+    undefined,
+    lines,
+  );
+  const port = started.broker.boundListeners.find(({ name }) => name === 'SSL')!.port;
+  const open = async (shown?: Issued, tls: Partial<ClientTls> = {}): Promise<BrokerConnection> => {
+    const connection = await BrokerConnection.open(
+      { host: 'localhost', port },
+      {
+        ...{ clientId: 'tls', sasl: undefined, requestTimeoutMs: NEVER_MS, connectTimeoutMs: NEVER_MS },
+        tls: { ca: ca.cert, ...shown, verifiesHostName: true, ...tls },
+      },
+      { clock: new SystemClock(), random: systemRandom },
+    );
+    onTestFinished(() => connection.close());
+    return connection;
+  };
+  return { ...started, port, open, location };
+}
+
+/** With null, the configuration's own counts again. */
+async function alterKeystore(admin: RawClient, location: string | null) {
+  const configOperation = location === null ? 1 : 0;
+  // Kafka's tools take away what they give an empty value.
+  const value = location ?? '';
+  const configs = [{ name: 'listener.name.ssl.ssl.keystore.location', configOperation, value }];
+  const { responses } = await admin.request(api.incrementalAlterConfigs, 1, {
+    resources: [{ resourceType: BROKER, resourceName: '1', configs }],
+  });
+  return responses[0]!;
+}
+
+function serialShown(port: number, rejectUnauthorized = true): Promise<string> {
+  return new Promise((resolve, reject) => {
+    const options = { host: '127.0.0.1', port, ca: ca.cert, servername: 'localhost', rejectUnauthorized };
+    const socket = connect(options, () => {
+      resolve(socket.getPeerCertificate().serialNumber);
+      socket.destroy();
+    });
+    socket.once('error', reject);
+  });
+}
+
+test('a client is served over TLS, and gets the addresses of its own listener', async () => {
+  const { open, port } = await startTls();
+  const connection = await open();
+  const { brokers } = await connection.send(api.metadata, { topics: [] });
+  expect(brokers.map((each) => each.port)).toEqual([port]);
+});
+
+test('the keys of a listener are not said to have no effect', async () => {
+  const { warnings } = loadBrokerConfig({
+    set: [
+      'listeners=SSL://localhost:0',
+      'listener.name.ssl.ssl.keystore.location=/k',
+      'listener.name.ssl.ssl.keymanager.algorithm=PKIX',
+    ],
+  });
+  expect(warnings).toEqual(['Samsa knows listener.name.ssl.ssl.keymanager.algorithm, but does not act on it yet.']);
+});
+
+test('without a certificate the start is refused with a sentence', async () => {
+  await expect(startTestBroker({ listeners: 'SSL://127.0.0.1:0' })).rejects.toThrow(
+    'TLS needs a certificate: set listener.name.ssl.ssl.keystore.location',
+  );
+});
+
+test('answers larger than a record of TLS come whole, many requests at once', { tags: 'long' }, async () => {
+  const { open } = await startTls();
+  const connection = await open();
+  const names = Array.from({ length: 3000 }, (_, index) => `topic-${'x'.repeat(60)}-${index}`);
+  const asked = Array.from({ length: 20 }, () =>
+    connection.send(api.metadata, { topics: names.map((name) => ({ name })), allowAutoTopicCreation: false }),
+  );
+  for (const { topics } of await Promise.all(asked)) expect(topics).toHaveLength(names.length);
+});
+
+test('the name in a certificate is the principal that ACLs are about', async () => {
+  const { open } = await startTls({
+    'listener.name.ssl.ssl.client.auth': 'requested',
+    'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+    'super.users': 'User:CN=alice,O=Example,C=DE;User:ANONYMOUS-NOT',
+    'early.start.listeners': 'SSL',
+  });
+  const create = async (connection: BrokerConnection) =>
+    (
+      await connection.send(api.createTopics, {
+        topics: [{ name: 't', numPartitions: 1, replicationFactor: 1 }],
+        timeoutMs: NEVER_MS,
+      })
+    ).topics[0]!.errorCode;
+  expect(await create(await open())).toBe(ErrorCode.TOPIC_AUTHORIZATION_FAILED);
+  expect(await create(await open(alice))).toBe(ErrorCode.NONE);
+});
+
+test.each(['required', 'requested'])('an untrusted certificate is refused where one is %s', async (clientAuth) => {
+  const lines: string[] = [];
+  const { open } = await startTls({ 'listener.name.ssl.ssl.client.auth': clientAuth }, lines);
+  await expect(open(untrusted)).rejects.toThrow();
+  expect(lines.filter((line) => line.startsWith('TLS handshake failed'))).toHaveLength(1);
+  await open(alice);
+});
+
+test('a client without a certificate is refused where one is required', async () => {
+  const lines: string[] = [];
+  const { open } = await startTls({ 'listener.name.ssl.ssl.client.auth': 'required' }, lines);
+  await expect(open()).rejects.toThrow();
+  expect(lines).toContain('TLS handshake failed: the client showed no certificate, and ssl.client.auth is required');
+});
+
+test('plain text sent to a TLS listener closes the connection, and is counted', async () => {
+  const lines: string[] = [];
+  const { broker: running, port } = await startTls({}, lines);
+  const socket = connectTcp({ host: '127.0.0.1', port });
+  socket.on('error', () => {});
+  socket.resume();
+  const closed = new Promise((resolve) => socket.once('close', resolve));
+  socket.write(Buffer.from('00000014001200030000000100036b6166', 'hex'));
+  await closed;
+  await eventually(() =>
+    expect(lines).toContainEqual(
+      expect.stringContaining('the client does not speak TLS; a Kafka client needs security.protocol=SSL'),
+    ),
+  );
+  const failed = (await running.metrics()).find(({ name }) => name === 'samsa_network_tls_handshakes_failed_total');
+  expect([...(failed?.samples ?? [])].find(({ labels }) => labels?.listener === 'SSL')?.value).toBe(1);
+});
+
+test('a stop does not wait for a handshake that stands still', async () => {
+  const { stop, port } = await startTls();
+  const socket = connectTcp({ host: '127.0.0.1', port });
+  socket.on('error', () => {});
+  await new Promise((resolve) => socket.once('connect', resolve));
+  const closed = new Promise((resolve) => socket.once('close', resolve));
+  await stop();
+  await closed;
+});
+
+test('only the enabled protocols and suites are spoken', async () => {
+  const { port } = await startTls({
+    'listener.name.ssl.ssl.enabled.protocols': 'TLSv1.2',
+    'listener.name.ssl.ssl.cipher.suites': 'TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256',
+  });
+  const socket: TLSSocket = connect({ host: '127.0.0.1', port, ca: ca.cert, servername: 'localhost' });
+  onTestFinished(() => void socket.destroy());
+  await new Promise((resolve, reject) => socket.once('secureConnect', resolve).once('error', reject));
+  expect([socket.getProtocol(), socket.getCipher().name]).toEqual(['TLSv1.2', 'ECDHE-RSA-AES128-GCM-SHA256']);
+});
+
+test('a changed keystore file applies to new connections after its config is altered; an invalid one is refused', async () => {
+  const { open, location, connect: plain, port } = await startTls();
+  const admin = await plain('PLAINTEXT');
+  const old = await open();
+  const shown = () => serialShown(port);
+  const alter = () => alterKeystore(admin, location);
+  const before = await shown();
+  const renewed = ca.issue({ CN: 'broker' });
+  await writeFile(location, renewed.key + renewed.cert);
+  expect(await shown()).toBe(before);
+  expect((await alter()).errorCode).toBe(ErrorCode.NONE);
+  await eventually(async () => expect(await shown()).not.toBe(before));
+  const after = await shown();
+
+  await writeFile(location, 'no certificate');
+  expect((await alter()).errorCode).toBe(ErrorCode.INVALID_REQUEST);
+  const another = ca.issue({ CN: 'another' });
+  await writeFile(location, another.key + another.cert);
+  const refused = await alter();
+  expect(refused.errorCode).toBe(ErrorCode.INVALID_REQUEST);
+  expect(refused.errorMessage).toContain('Keystore DistinguishedName does not match');
+  expect(await shown()).toBe(after);
+  // Connections that are there go on.
+  await old.send(api.metadata, { topics: [] });
+});
+
+describe('an altered certificate', () => {
+  const more = ca.issue({ CN: 'broker' }, ['localhost', 'kafka.example']);
+  const fewer = ca.issue({ CN: 'broker' }, ['kafka.example']);
+  const another = ca.issue({ CN: 'another' });
+
+  test.each([
+    ['may be for more names', {}, more, null],
+    ['may not be for fewer', {}, fewer, 'Keystore SubjectAltNames do not match'],
+    ['may be for fewer with ssl.allow.san.changes', { 'ssl.allow.san.changes': 'true' }, fewer, null],
+    ['may not be for another subject', {}, another, 'Keystore DistinguishedName does not match'],
+    ['may be for another subject with ssl.allow.dn.changes', { 'ssl.allow.dn.changes': 'true' }, another, null],
+    ['of its own listener’s key, too', { 'listener.name.ssl.ssl.allow.dn.changes': 'true' }, another, null],
+    ['may be of another case', {}, ca.issue({ CN: 'BROKER' }), null],
+  ])('%s', async (_what, settings: Record<string, string>, certificate, refusal) => {
+    const { connect: plain, port } = await startTls(settings);
+    const before = await serialShown(port);
+    const { errorCode, errorMessage } = await alterKeystore(await plain('PLAINTEXT'), await keystoreFile(certificate));
+    if (refusal === null) {
+      expect([errorCode, errorMessage]).toEqual([ErrorCode.NONE, null]);
+      const { serialNumber } = new X509Certificate(certificate.cert);
+      // The certificate is for other names than the client asks for.
+      await eventually(async () => expect(await serialShown(port, false)).toBe(serialNumber));
+    } else {
+      expect(errorCode).toBe(ErrorCode.INVALID_REQUEST);
+      expect(errorMessage).toContain(refusal);
+      expect(await serialShown(port)).toBe(before);
+    }
+  });
+});
+
+test('a keystore that is no longer altered is that of the configuration again', async () => {
+  const lines: string[] = [];
+  const { connect: plain, port } = await startTls({}, lines);
+  const admin = await plain('PLAINTEXT');
+  const before = await serialShown(port);
+  expect((await alterKeystore(admin, await keystoreFile(ca.issue({ CN: 'broker' })))).errorCode).toBe(ErrorCode.NONE);
+  await eventually(async () => expect(await serialShown(port)).not.toBe(before));
+  const answer = await alterKeystore(admin, null);
+  expect([answer.errorCode, answer.errorMessage]).toEqual([ErrorCode.NONE, null]);
+  await eventually(async () => expect(await serialShown(port)).toBe(before));
+});
+
+test('an altered keystore also applies after a restart', async () => {
+  const { connect: plain, restart } = await startTls();
+  const renewed = ca.issue({ CN: 'broker' });
+  const { errorCode } = await alterKeystore(await plain('PLAINTEXT'), await keystoreFile(renewed));
+  expect(errorCode).toBe(ErrorCode.NONE);
+  const { broker: again } = await restart();
+  const { port } = again.boundListeners.find(({ name }) => name === 'SSL')!;
+  await eventually(async () => expect(await serialShown(port)).toBe(new X509Certificate(renewed.cert).serialNumber));
+});

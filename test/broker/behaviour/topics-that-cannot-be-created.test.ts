@@ -1,0 +1,50 @@
+import { expect, it } from 'vitest';
+import { ErrorCode } from '../../../protocol/errors.ts';
+import * as api from '../../support/apis.ts';
+import { startTestBroker, WITH_CONTROLLER } from '../../support/test-broker.ts';
+
+/** What a client asks first, three times in a row as it does when it is told to try again. */
+async function linesOfClient(keyType: number, settings: Record<string, string>): Promise<string[]> {
+  const lines: string[] = [];
+  const client = await (await startTestBroker(settings, undefined, lines)).connect();
+  for (let attempt = 1; attempt <= 3; attempt++) {
+    const { coordinators } = await client.request(api.findCoordinator, 4, { keyType, coordinatorKeys: ['g'] });
+    // What Apache Kafka answers, whose clients go on asking.
+    expect(coordinators[0]?.errorCode).toBe(ErrorCode.COORDINATOR_NOT_AVAILABLE);
+  }
+  return lines.filter((line) => line.includes('cannot be created'));
+}
+
+it.each([
+  ['offsets.topic.replication.factor', '3', 0, 'the topic __consumer_offsets cannot be created, and consumer groups'],
+  ['offsets.topic.num.partitions', '10001', 0, 'consumer groups'],
+  ['offsets.topic.segment.bytes', '1000', 0, 'consumer groups'],
+  [
+    'transaction.state.log.replication.factor',
+    '3',
+    1,
+    'the topic __transaction_state cannot be created, and transactional producers',
+  ],
+])(
+  'a log line names %s once when clients wait for an internal topic because of it',
+  async (key, value, keyType, who) => {
+    // Other brokers could join this one. Otherwise a replication factor of 3 would stop the start.
+    const lines = await linesOfClient(keyType, { ...WITH_CONTROLLER, [key]: value });
+    expect(lines).toHaveLength(1);
+    expect(lines[0]).toContain(`${who} wait for it`);
+    expect(lines[0]).toContain(key);
+  },
+);
+
+it('a num.partitions that prevents auto-creation of topics is logged once', async () => {
+  const lines: string[] = [];
+  const client = await (await startTestBroker({ 'num.partitions': '10001' }, undefined, lines)).connect();
+  for (const name of ['a', 'b', 'a']) {
+    const { topics } = await client.request(api.metadata, 12, { topics: [{ name }] });
+    expect(topics[0]?.errorCode).not.toBe(ErrorCode.NONE);
+  }
+  const ofTopics = lines.filter((line) => line.includes('cannot be created'));
+  expect(ofTopics).toHaveLength(1);
+  expect(ofTopics[0]).toContain('the topic a cannot be created');
+  expect(ofTopics[0]).toContain('num.partitions');
+});

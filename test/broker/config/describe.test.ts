@@ -1,0 +1,276 @@
+/** `describe-configs.json.gz` is what Apache Kafka 4.4.0 answered for this very configuration (generators/DescribeConfigs.java). */
+import { readFileSync } from 'node:fs';
+import { gunzipSync } from 'node:zlib';
+import { describe, expect, test } from 'vitest';
+import { CONFIG_TYPE_CODE } from '../../../src/broker/config/catalogue/key.ts';
+import {
+  type ConfigEntry,
+  ConfigSource,
+  type DynamicConfigs,
+  describeBrokerConfigs,
+  describeClusterConfigs,
+  describeGroupConfigs,
+  describeTopicConfigs,
+} from '../../../src/broker/config/describe.ts';
+import { validateDynamicConfigs } from '../../../src/broker/config/dynamic-config.ts';
+import { loadBrokerConfig } from '../../../src/broker/config/load-broker-config.ts';
+import { samsaDefaults } from '../../../src/broker/config/samsa-defaults.ts';
+import { validateTopicConfigs } from '../../../src/broker/config/topic-config.ts';
+
+interface KafkaEntry {
+  readonly name: string;
+  readonly value: string | null;
+  readonly source: string;
+  readonly sensitive: boolean;
+  readonly readOnly: boolean;
+  readonly type: string;
+  readonly synonyms: readonly { readonly name: string; readonly value: string | null; readonly source: string }[];
+}
+
+const golden = JSON.parse(
+  gunzipSync(readFileSync(new URL('../../golden/describe-configs.json.gz', import.meta.url))).toString(),
+);
+
+const { config } = loadBrokerConfig({
+  set: [
+    'process.roles=broker,controller',
+    'node.id=1',
+    'controller.quorum.bootstrap.servers=localhost:29093',
+    'listeners=PLAINTEXT://:29092,CONTROLLER://:29093',
+    'inter.broker.listener.name=PLAINTEXT',
+    'advertised.listeners=PLAINTEXT://localhost:29092,CONTROLLER://localhost:29093',
+    'controller.listener.names=CONTROLLER',
+    'listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT,SASL_SSL:SASL_SSL',
+    'num.network.threads=3',
+    'log.dirs=/tmp/kafka-logs',
+    'num.partitions=2',
+    'offsets.topic.replication.factor=1',
+    'transaction.state.log.replication.factor=1',
+    'transaction.state.log.min.isr=1',
+    'share.coordinator.state.topic.replication.factor=1',
+    'share.coordinator.state.topic.min.isr=1',
+    'log.retention.hours=100',
+    'log.roll.ms=86400000',
+    'log.segment.bytes=104857600',
+    'log.cleaner.min.cleanable.ratio=.25',
+    'ssl.keystore.password=secret',
+    'some.unknown.key=value',
+  ],
+});
+
+const overrides = new Map([
+  ['retention.ms', '1000'],
+  ['cleanup.policy', 'compact, delete'],
+  ['min.cleanable.dirty.ratio', '.3'],
+  ['segment.bytes', '+2000000'],
+  ['compression.type', 'zstd'],
+  ['flush.messages', '9223372036854775807'],
+]);
+
+const groupOverrides = new Map([
+  ['consumer.session.timeout.ms', '50000'],
+  ['streams.num.warmup.replicas', '1'],
+]);
+
+// A new cluster of Kafka has this from the start, for its eligible leader replicas.
+const fresh: DynamicConfigs = { broker: new Map(), clusterDefault: new Map([['min.insync.replicas', '1']]) };
+const altered: DynamicConfigs = {
+  broker: new Map([['log.retention.ms', '5000']]),
+  clusterDefault: new Map([
+    ...fresh.clusterDefault,
+    ['log.segment.bytes', '2097152'],
+    ['message.max.bytes', '2000000'],
+  ]),
+};
+
+const SOURCE_NAMES: Readonly<Record<number, string>> = {
+  [ConfigSource.TOPIC_CONFIG]: 'DYNAMIC_TOPIC_CONFIG',
+  [ConfigSource.DYNAMIC_BROKER_CONFIG]: 'DYNAMIC_BROKER_CONFIG',
+  [ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG]: 'DYNAMIC_DEFAULT_BROKER_CONFIG',
+  [ConfigSource.STATIC_BROKER_CONFIG]: 'STATIC_BROKER_CONFIG',
+  [ConfigSource.DEFAULT_CONFIG]: 'DEFAULT_CONFIG',
+  [ConfigSource.GROUP_CONFIG]: 'DYNAMIC_GROUP_CONFIG',
+};
+
+describe('DescribeConfigs answers as Apache Kafka does', () => {
+  test.each([
+    ['topic:over', describeTopicConfigs(config, overrides, fresh)],
+    ['topic:plain', describeTopicConfigs(config, new Map(), fresh)],
+    ['group:over', describeGroupConfigs(config, groupOverrides)],
+    ['group:plain', describeGroupConfigs(config, new Map())],
+    ['dynamic topic:over', describeTopicConfigs(config, overrides, altered)],
+    ['dynamic topic:plain', describeTopicConfigs(config, new Map(), altered)],
+    ['broker:1', describeBrokerConfigs(config, fresh)],
+    ['dynamic broker:1', describeBrokerConfigs(config, altered)],
+    ['broker:', describeClusterConfigs(fresh)],
+    ['dynamic broker:', describeClusterConfigs(altered)],
+  ])('%s', (resource, entries) => {
+    expect(entries.map(asKafkaShows).filter(hasKafkasDefault)).toEqual(golden[resource].filter(hasKafkasDefault));
+  });
+});
+
+describe('alterations are refused with the sentences of Apache Kafka', () => {
+  const refused = Object.entries<string>(golden.errors).filter(([, outcome]) => outcome !== 'OK');
+  // Kafka itself fails here ("/ by zero"), or checks what only a running broker knows.
+  const others = [
+    "broker '1' listeners=PLAINTEXT://:1",
+    "broker '1' log.cleaner.threads=0",
+    "broker '' log.cleaner.threads=0",
+  ];
+
+  test.each(refused.filter(([what]) => !others.includes(what)))('%s', (what, outcome) => {
+    const [, kind, id, key, value] = /^(topic|broker) (?:'(.*)' )?(.*)=(.*)$/.exec(what)!;
+    const message = outcome.slice(outcome.indexOf(': ') + 2);
+    const alter = () =>
+      kind === 'topic'
+        ? validateTopicConfigs(config, new Map([[key!, value!]]))
+        : validateDynamicConfigs(id!, new Map([[key!, value!]]));
+    expect(alter).toThrow(
+      expect.objectContaining({ message, error: kind === 'topic' ? 'INVALID_CONFIG' : 'INVALID_REQUEST' }),
+    );
+  });
+});
+
+test('configs that are read-only in Apache Kafka cannot be altered while a broker runs', () => {
+  const entries: readonly KafkaEntry[] = golden['broker:1'];
+  const fixed = entries.filter(({ name, readOnly }) => readOnly && name !== 'some.unknown.key');
+  expect(fixed.length).toBeGreaterThan(200);
+  for (const { name } of fixed) {
+    expect(() => validateDynamicConfigs('1', new Map([[name, '1']]))).toThrow(
+      expect.objectContaining({
+        error: 'INVALID_REQUEST',
+        message: `Cannot update these configs dynamically: [${name}]`,
+      }),
+    );
+  }
+});
+
+// What `kafka-configs` shows of Apache Kafka 4.3.1 (compat-tests/tools/expected).
+test("a listener's keys are described by the type of the key behind the prefix", () => {
+  const keystore = 'listener.name.ssl.ssl.keystore';
+  const { config: ownConfig } = loadBrokerConfig({ set: [`${keystore}.location=/first`, `${keystore}.password=p`] });
+  const dynamic = { broker: new Map([[`${keystore}.location`, '/second']]), clusterDefault: new Map() };
+  const entries = describeBrokerConfigs(ownConfig, dynamic);
+  expect(entries.find(({ name }) => name === `${keystore}.location`)).toEqual({
+    name: `${keystore}.location`,
+    value: '/second',
+    configSource: ConfigSource.DYNAMIC_BROKER_CONFIG,
+    isSensitive: false,
+    readOnly: true,
+    isDefault: false,
+    configType: CONFIG_TYPE_CODE.STRING,
+    documentation: null,
+    synonyms: [
+      { name: `${keystore}.location`, value: '/second', source: ConfigSource.DYNAMIC_BROKER_CONFIG },
+      { name: `${keystore}.location`, value: '/first', source: ConfigSource.STATIC_BROKER_CONFIG },
+    ],
+  });
+  expect(entries.find(({ name }) => name === `${keystore}.password`)).toMatchObject({ value: null, isSensitive: true });
+});
+
+// As Apache Kafka 4.3.1 answers (compat-tests/tools/expected).
+test('a config with the prefix of a listener and a mechanism has the type of the config without it', () => {
+  const mechanism = 'listener.name.sasl.plain';
+  const broker = new Map([
+    [`${mechanism}.connections.max.reauth.ms`, '5000'],
+    [`${mechanism}.sasl.jaas.config`, 'secret'],
+  ]);
+  const entries = describeBrokerConfigs(config, { broker, clusterDefault: new Map() });
+  expect(entries.find(({ name }) => name === `${mechanism}.connections.max.reauth.ms`)).toMatchObject({
+    value: '5000',
+    isSensitive: false,
+    configType: CONFIG_TYPE_CODE.LONG,
+    synonyms: [
+      { name: `${mechanism}.connections.max.reauth.ms`, value: '5000', source: ConfigSource.DYNAMIC_BROKER_CONFIG },
+      { name: 'connections.max.reauth.ms', value: '0', source: ConfigSource.DEFAULT_CONFIG },
+    ],
+  });
+  expect(entries.find(({ name }) => name === `${mechanism}.sasl.jaas.config`)).toMatchObject({
+    value: null,
+    isSensitive: true,
+    configType: CONFIG_TYPE_CODE.PASSWORD,
+  });
+  for (const name of [...broker.keys(), 'listener.name.sasl.nonsense']) {
+    expect(() => validateDynamicConfigs('', new Map([[name, '1']]))).toThrow(
+      `Cannot update these configs at default cluster level, broker id must be specified: [${name}]`,
+    );
+  }
+});
+
+// As Apache Kafka 4.3.1 answers (compat-tests/admin).
+describe('of several wrong configs the same is named as by Apache Kafka', () => {
+  test('for topics: single values, then their combinations, then tiered storage', () => {
+    const wrong = new Map([
+      ['remote.storage.enable', 'true'],
+      ['max.message.bytes', '-1'],
+    ]);
+    expect(() => validateTopicConfigs(config, wrong)).toThrow(
+      'Invalid value -1 for configuration max.message.bytes: Value must be at least 0',
+    );
+    expect(() => validateTopicConfigs(config, new Map([...wrong, ['nope', '1']]))).toThrow(
+      'Unknown topic config name: nope',
+    );
+  });
+
+  test('for brokers: read-only configs, then values, then configs that cannot be cluster-wide', () => {
+    const wrong: [string, string][] = [
+      ['log.cleaner.backoff.ms', '-1'],
+      ['listener.name.ssl.ssl.keystore.type', 'PEM'],
+    ];
+    expect(() => validateDynamicConfigs('', new Map(wrong))).toThrow('Invalid value -1 for');
+    expect(() => validateDynamicConfigs('', new Map([...wrong, ['node.id', '3']]))).toThrow(
+      'Cannot update these configs dynamically: [node.id]',
+    );
+  });
+});
+
+// What `kafka-configs` and `kafka-reassign-partitions` show of Apache Kafka 4.3.1 (compat-tests/tools/expected).
+describe('throttles of replication, which only a running broker is given', () => {
+  const rate = 'leader.replication.throttled.rate';
+
+  test('are described as numbers, with no default', () => {
+    const dynamic = { broker: new Map([[rate, '1000000']]), clusterDefault: new Map() };
+    const entry = describeBrokerConfigs(config, dynamic).find(({ name }) => name === rate);
+    expect(entry).toMatchObject({
+      value: '1000000',
+      isSensitive: false,
+      configType: CONFIG_TYPE_CODE.LONG,
+      synonyms: [{ name: rate, value: '1000000', source: ConfigSource.DYNAMIC_BROKER_CONFIG }],
+    });
+    expect(describeBrokerConfigs(config).some(({ name }) => name === rate)).toBe(false);
+  });
+
+  test.each([
+    ['-1', 'Value must be at least 0'],
+    ['fast', 'Not a number of type LONG'],
+  ])('are refused as %s', (value, reason) => {
+    expect(() => validateDynamicConfigs('1', new Map([[rate, value]]))).toThrow(
+      `Invalid value ${value} for configuration ${rate}: ${reason}`,
+    );
+  });
+});
+
+function asKafkaShows({
+  name,
+  value,
+  configSource,
+  isSensitive,
+  readOnly,
+  configType,
+  synonyms,
+}: ConfigEntry): KafkaEntry {
+  return {
+    name,
+    value,
+    source: SOURCE_NAMES[configSource]!,
+    sensitive: isSensitive,
+    readOnly,
+    type: Object.entries(CONFIG_TYPE_CODE).find(([, code]) => code === configType)?.[0] ?? 'UNKNOWN',
+    synonyms: synonyms.map((synonym) => ({ ...synonym, source: SOURCE_NAMES[synonym.source]! })),
+  };
+}
+
+/** Defaults that are Samsa's own are another table's business. */
+function hasKafkasDefault({ name }: { readonly name: string }): boolean {
+  return !(name in samsaDefaults || `group.${name}` in samsaDefaults);
+}

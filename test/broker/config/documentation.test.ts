@@ -1,0 +1,60 @@
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { ACTED_ON, ACTED_ON_OF_TOPICS } from '../../../src/broker/config/acted-on.ts';
+import { STRUCTURED } from '../../../src/broker/config/broker-config.ts';
+import { topicSynonyms } from '../../../src/broker/config/catalogue/topic-synonyms.ts';
+import { groupKeys } from '../../../src/broker/config/group-config.ts';
+import { CAPPED_WHILE_UNSET, samsaDefaults } from '../../../src/broker/config/samsa-defaults.ts';
+import { findBrokerKey } from '../../../src/broker/config/settings.ts';
+import { propertiesFromEnvironment } from '../../../src/broker/config/sources/environment.ts';
+import { configurationDoc } from './configuration-doc.ts';
+
+test('docs/configuration.md says what the code does (vitest -u writes it anew)', async () => {
+  await expect(configurationDoc()).toMatchFileSnapshot('../../../docs/configuration.md');
+});
+
+test('docs/differences.md names every default that is not that of Kafka', () => {
+  const page = readFileSync(join(import.meta.dirname, '../../../docs/differences.md'), 'utf8');
+  const keys = [...Object.keys(samsaDefaults), ...CAPPED_WHILE_UNSET];
+  expect(keys.filter((key) => !page.includes(`\`${key}\``))).toEqual([]);
+});
+
+test('every key that is listed as acted on is read somewhere', () => {
+  const source = readSources(join(import.meta.dirname, '../../../src'));
+  const throughTopics = ACTED_ON_OF_TOPICS.flatMap((name) => topicSynonyms[name] ?? []);
+  // The broker's values and limits for what groups can set themselves are looked up by the names of those configs.
+  const throughGroups = [...groupKeys().keys()].flatMap((name) =>
+    ['.', '.min.', '.max.'].map((bound) => `group.${name.replace('.', bound)}`),
+  );
+  // The client gets all keys of assertions, and looks them up by the rest of their names.
+  const ofAssertions = ACTED_ON.filter((key) => key.startsWith('sasl.oauthbearer.assertion.'));
+  const elsewhere: ReadonlySet<string> = new Set([...STRUCTURED, ...ofAssertions, ...throughTopics, ...throughGroups]);
+  const unread = ACTED_ON.filter((key) => {
+    const field = key.replace(/\.([a-z])/g, (_, letter: string) => letter.toUpperCase());
+    return !elsewhere.has(key) && !new RegExp(`\\b${field}\\b|'${key}'`).test(source);
+  });
+  expect(unread).toEqual([]);
+});
+
+test('every SAMSA_ variable that the docs name sets a key, or is one of the commands', () => {
+  const root = join(import.meta.dirname, '../../..');
+  const files = [join(root, 'README.md'), ...readdirSync(join(root, 'docs')).map((name) => join(root, 'docs', name))];
+  const text = files
+    .filter((path) => path.endsWith('.md'))
+    .map((path) => readFileSync(path, 'utf8'))
+    .join('\n');
+  const names = [...new Set(text.match(/\bSAMSA_[A-Z_]+/g))];
+  expect(names).toContain('SAMSA_HTTP_LISTENERS');
+  const keys = names.flatMap((name) => [...propertiesFromEnvironment({ [name]: 'x' }).keys()]);
+  expect(keys.filter((key) => findBrokerKey(key) === undefined)).toEqual([]);
+});
+
+/** All of src/ but the lists of keys themselves. */
+function readSources(directory: string): string {
+  return readdirSync(directory, { withFileTypes: true, recursive: true })
+    .filter((entry) => entry.isFile() && entry.name.endsWith('.ts') && entry.name !== 'acted-on.ts')
+    .filter((entry) => !entry.parentPath.endsWith('catalogue'))
+    .map((entry) => readFileSync(join(entry.parentPath, entry.name), 'utf8'))
+    .join('\n');
+}

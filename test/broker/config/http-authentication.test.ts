@@ -1,0 +1,78 @@
+import { describe, expect, test } from 'vitest';
+import { loadBrokerConfig } from '../../../src/broker/config/load-broker-config.ts';
+
+const PLAIN = 'org.apache.kafka.common.security.plain.PlainLoginModule required';
+const SASL = {
+  listeners: 'INSIDE://127.0.0.1:9092,OUTSIDE://127.0.0.1:9093',
+  'listener.security.protocol.map': 'INSIDE:SASL_PLAINTEXT,OUTSIDE:SASL_PLAINTEXT',
+  'inter.broker.listener.name': 'INSIDE',
+  'sasl.enabled.mechanisms': 'PLAIN',
+  'listener.name.inside.plain.sasl.jaas.config': `${PLAIN} user_broker="b";`,
+  'listener.name.outside.plain.sasl.jaas.config': `${PLAIN} user_alice="a";`,
+};
+
+/** The mechanisms that HTTP's users log in by, with the names that stand in the config; null for nobody. */
+function usersOf(settings: Record<string, string>) {
+  const set = Object.entries({ 'http.listeners': 'http://localhost:8082', ...settings });
+  const { config, warnings } = loadBrokerConfig({ set: set.map(([key, value]) => `${key}=${value}`) });
+  expect(warnings).toEqual([]);
+  return config.httpAuthentication?.mechanisms.map(({ name, users }) => [name, ...users.keys()]) ?? null;
+}
+
+const SCRAM = [['SCRAM-SHA-256'], ['SCRAM-SHA-512']];
+
+describe('who can log in over HTTP', () => {
+  test('everybody, if no listener requires a login', () => expect(usersOf({})).toBeNull());
+
+  test('the users of the listener that is not the inter-broker one', () =>
+    expect(usersOf(SASL)).toEqual([['PLAIN', 'alice']]));
+
+  test('the users of the only listener', () => {
+    const one = { listeners: 'INSIDE://127.0.0.1:9092', 'listener.security.protocol.map': 'INSIDE:SASL_PLAINTEXT' };
+    const { 'listener.name.outside.plain.sasl.jaas.config': _, ...inside } = SASL;
+    expect(usersOf({ ...inside, ...one })).toEqual([['PLAIN', 'broker']]);
+  });
+
+  test('its own users, where it has some', () => {
+    const own = { 'listener.name.http.plain.sasl.jaas.config': `${PLAIN} user_carol="c";` };
+    expect(usersOf({ ...SASL, ...own })).toEqual([['PLAIN', 'carol']]);
+    expect(usersOf({ 'sasl.enabled.mechanisms': 'PLAIN', ...own })).toEqual([['PLAIN', 'carol']]);
+  });
+
+  test('the users in the metadata, if a login is required and no listener has users', () => {
+    expect(usersOf({ 'http.authentication.method': 'BASIC' })).toEqual(SCRAM);
+    const certificates = { listeners: 'SSL://127.0.0.1:9093', 'ssl.client.auth': 'required' };
+    expect(usersOf(certificates)).toEqual(SCRAM);
+    expect(usersOf({ ...certificates, 'ssl.client.auth': 'requested' })).toBeNull();
+  });
+
+  test('everybody, if the configuration says so', () =>
+    expect(usersOf({ ...SASL, 'http.authentication.method': 'NONE' })).toBeNull());
+
+  test('the users of a listener that is not advertised', () => {
+    const hidden = {
+      listeners: 'PLAINTEXT://127.0.0.1:9092,SASL://127.0.0.1:9093',
+      'advertised.listeners': 'PLAINTEXT://127.0.0.1:9092',
+      'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,SASL:SASL_PLAINTEXT',
+      'sasl.enabled.mechanisms': 'SCRAM-SHA-256',
+    };
+    expect(usersOf(hidden)).toEqual([['SCRAM-SHA-256']]);
+  });
+
+  test('users for the listener name https are refused, because they would have no effect', () => {
+    const misplaced = { 'listener.name.https.plain.sasl.jaas.config': `${PLAIN} user_carol="c";` };
+    expect(() => usersOf(misplaced)).toThrow(/listener\.name\.http\.plain\.sasl\.jaas\.config/);
+  });
+
+  test('a controller’s listener does not decide, unless it is the only one', () => {
+    const controller = {
+      listeners: 'PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093',
+      'controller.listener.names': 'CONTROLLER',
+      'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_PLAINTEXT',
+      'listener.name.controller.sasl.enabled.mechanisms': 'SCRAM-SHA-256',
+    };
+    expect(usersOf(controller)).toBeNull();
+    const alone = { ...controller, 'process.roles': 'controller', listeners: 'CONTROLLER://127.0.0.1:9093' };
+    expect(usersOf(alone)).toEqual([['SCRAM-SHA-256']]);
+  });
+});

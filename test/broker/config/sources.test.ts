@@ -1,0 +1,98 @@
+/** `properties-files.json` is what Java made of these files (generators/PropertiesFiles.java). */
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { loadBrokerConfig } from '../../../src/broker/config/load-broker-config.ts';
+import { parsePropertiesFile } from '../../../src/broker/config/sources/properties-file.ts';
+import { parseProperties } from '../../../src/common/config/properties.ts';
+
+describe('parseProperties reads as java.util.Properties does', () => {
+  test.each([
+    ['a=b', { a: 'b' }],
+    ['  a = b c  ', { a: 'b c  ' }],
+    ['a:b', { a: 'b' }],
+    ['a b', { a: 'b' }],
+    ['a', { a: '' }],
+    ['a==b', { a: '=b' }],
+    ['a = = b', { a: '= b' }],
+    ['# c\n! d\n\na=1\r\nb=2\rc=3', { a: '1', b: '2', c: '3' }],
+    ['a=1,\\\n   2,\\\n   3', { a: '1,2,3' }],
+    ['a=1\\\\\nb=2', { a: '1\\', b: '2' }],
+    ['a\\=b\\ c=d', { 'a=b c': 'd' }],
+    ['a=\\u00e9\\t\\n\\q', { a: 'é\t\nq' }],
+    ['a=1\na=2', { a: '2' }],
+    ['a=1\\\n# not a comment', { a: '1# not a comment' }],
+    ['a=C:\\\\dir', { a: 'C:\\dir' }],
+  ])('%j', (text, entries) => {
+    expect(Object.fromEntries(parseProperties(text))).toEqual(entries);
+  });
+});
+
+const golden: readonly { readonly base64: string; readonly entries: Readonly<Record<string, string>> }[] = JSON.parse(
+  readFileSync(join(import.meta.dirname, '../../golden/properties-files.json'), 'utf8'),
+);
+
+test.each(golden)('a file of the bytes $base64 says what Java reads in it', ({ base64, entries }) => {
+  expect(Object.fromEntries(parsePropertiesFile(Buffer.from(base64, 'base64'), 'a.properties').entries)).toEqual(
+    entries,
+  );
+});
+
+describe('a path that is UTF-8 in the file', () => {
+  /** "é" is two bytes there, which Java reads as "Ã©". */
+  const UTF_8 = 'données';
+  const LATIN_1 = 'donnÃ©es';
+
+  function logDirOf(make: (root: string) => void, text = (root: string) => `log.dirs=${root}/${UTF_8}/kafka`) {
+    const root = mkdtempSync(join(tmpdir(), 'samsa-paths-'));
+    onTestFinished(() => rmSync(root, { recursive: true }));
+    make(root);
+    const file = join(root, 'server.properties');
+    writeFileSync(file, text(root));
+    const { config, warnings } = loadBrokerConfig({ files: [file] });
+    return { logDir: config.logDirs[0]!.slice(root.length + 1), warnings };
+  }
+  const format = (root: string, name: string): void => {
+    mkdirSync(join(root, name, 'kafka'), { recursive: true });
+    writeFileSync(join(root, name, 'kafka', 'meta.properties'), 'version=1');
+  };
+
+  test('is the directory that Apache Kafka has created, with a warning that says how to escape it', () => {
+    const { logDir, warnings } = logDirOf((root) => {
+      format(root, LATIN_1);
+      mkdirSync(join(root, UTF_8, 'kafka'), { recursive: true });
+    });
+    expect(logDir).toBe(`${LATIN_1}/kafka`);
+    expect(warnings).toEqual([expect.stringMatching(/ Write \/.*\/donn\\u00c3\\u00a9es\/kafka, which is the same/)]);
+  });
+
+  test('is the directory with the UTF-8 name if that holds the data', () => {
+    const make = (root: string): void => {
+      mkdirSync(join(root, LATIN_1, 'kafka'), { recursive: true });
+      format(root, UTF_8);
+    };
+    expect(logDirOf(make).logDir).toBe(`${UTF_8}/kafka`);
+  });
+
+  test('is the one on the disk that is mounted', () => {
+    expect(logDirOf((root) => mkdirSync(join(root, UTF_8))).logDir).toBe(`${UTF_8}/kafka`);
+  });
+
+  test('is decoded as in Apache Kafka if neither directory exists', () => {
+    expect(logDirOf(() => {}).logDir).toBe(`${LATIN_1}/kafka`);
+  });
+
+  test('is refused where both hold data', () => {
+    const make = (root: string): void => {
+      format(root, UTF_8);
+      format(root, LATIN_1);
+    };
+    expect(() => logDirOf(make)).toThrow(/^log\.dirs: both .* hold a broker's data/);
+  });
+
+  test('needs no guess when it is escaped', () => {
+    const escaped = (root: string): string => `log.dirs=${root}/donn\\u00e9es/kafka`;
+    expect(logDirOf((root) => format(root, LATIN_1), escaped)).toEqual({ logDir: `${UTF_8}/kafka`, warnings: [] });
+  });
+});

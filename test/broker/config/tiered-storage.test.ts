@@ -1,0 +1,64 @@
+/** The messages are those of Kafka's `LogConfig`. */
+import { describe, expect, it } from 'vitest';
+import { loadBrokerConfig } from '../../../src/broker/config/load-broker-config.ts';
+import { logConfigFor, newTopicOverrides, validateTopicConfigs } from '../../../src/broker/config/topic-config.ts';
+
+const brokerWith = (...set: string[]) => loadBrokerConfig({ set: ['samsa.remote.storage=s3://bucket', ...set] }).config;
+const broker = brokerWith();
+const TIERED = { 'remote.storage.enable': 'true' };
+const mapOf = (configs: Record<string, string>) => new Map(Object.entries(configs));
+
+describe('a tiered topic', () => {
+  it.each([
+    [{ 'cleanup.policy': 'compact,delete' }, 'Remote log storage only supports topics with cleanup.policy=delete'],
+    [
+      { 'retention.bytes': '10', 'local.retention.bytes': '11' },
+      'Invalid value 11 for configuration local.retention.bytes: Value must not be more than retention.bytes property value: 10',
+    ],
+    [
+      { 'local.retention.ms': '-1' },
+      'Invalid value -1 for configuration local.retention.ms: Value must not be -1 as retention.ms value is set as 604800000.',
+    ],
+    [{ 'local.retention.ms': '5', 'remote.copy.lag.ms': '6' }, 'Invalid value 6 for configuration remote.copy.lag.ms'],
+    [{ 'local.retention.ms': '5', 'remote.log.copy.disable': 'true' }, 'must be set to the identical value'],
+  ])('must not have %o', (configs, message) => {
+    expect(() => validateTopicConfigs(broker, mapOf({ ...TIERED, ...configs }))).toThrow(message);
+  });
+
+  it('must not be internal, and needs a store that is turned on', () => {
+    expect(() => validateTopicConfigs(broker, mapOf(TIERED), { topic: '__share_group_state' })).toThrow(
+      'internal topic',
+    );
+    const off = brokerWith('remote.log.storage.system.enable=false');
+    expect(() => validateTopicConfigs(off, mapOf(TIERED))).toThrow('Tiered Storage functionality is disabled');
+  });
+
+  it('takes the limits that it does not set from its retention', () => {
+    const configs = { ...TIERED, 'retention.bytes': '100', 'local.retention.ms': '7', 'remote.copy.lag.ms': '-1' };
+    expect(logConfigFor(broker, mapOf(configs)).tiering).toEqual({
+      isCopying: true,
+      localRetentionMs: 7,
+      localRetentionBytes: 100,
+      copyLagMs: 7,
+      copyLagBytes: 100,
+    });
+  });
+});
+
+it.each([
+  ['orders', {}, [], 'true'],
+  ['orders', { 'remote.storage.enable': 'false' }, [], 'false'],
+  ['orders', { 'cleanup.policy': 'compact' }, [], undefined],
+  ['orders', {}, ['log.cleanup.policy=compact'], undefined],
+  ['orders', { 'retention.ms': '5' }, ['log.local.retention.ms=6'], undefined],
+  ['orders', {}, ['samsa.remote.storage.for.new.topics=false'], undefined],
+  ['__share_group_state', {}, [], undefined],
+])('a new topic %s with %o on a broker with %o has remote.storage.enable=%s', (topic, configs, set, expected) => {
+  const stored = newTopicOverrides(brokerWith(...set), topic, mapOf(configs)).get('remote.storage.enable');
+  // As Kafka reads it: `Boolean.parseBoolean` ignores case, but does not trim.
+  expect(stored?.toLowerCase()).toBe(expected);
+});
+
+it('a broker does not start with a local retention above the total one', () => {
+  expect(() => brokerWith('log.retention.bytes=5', 'log.local.retention.bytes=6')).toThrow('do not fit together');
+});

@@ -1,0 +1,328 @@
+import { describe, expect, it } from 'vitest';
+import { PatternError } from '../../../../src/broker/config/pattern-matcher.ts';
+import { SandboxError } from '../../../../src/common/platform/workers/sandbox.ts';
+import { assignmentOf, ConsumerFixture } from '../support/consumer-fixture.ts';
+import { settled } from '../support/counters.ts';
+import { GROUP } from '../support/group-fixture.ts';
+
+/** Two members with three partitions each. */
+async function pair() {
+  const fixture = await ConsumerFixture.start();
+  await fixture.enter('a');
+  await fixture.enter('b');
+  await fixture.beat('a', 2);
+  await fixture.report('a', 2, 'orders 0 1 2');
+  await fixture.beat('b', 3);
+  return fixture;
+}
+
+describe('a consumer group', () => {
+  it('gives the first member all partitions in its first answer', async () => {
+    const fixture = await ConsumerFixture.start({ orders: 3, payments: 2, others: 1 });
+    const answer = await fixture.enter('a', { subscribedTopicNames: ['payments', 'orders'] });
+    expect([answer.memberId, answer.memberEpoch]).toEqual(['a', 2]);
+    expect(assignmentOf(answer)).toBe('orders 0 1 2, payments 0 1');
+    const next = await fixture.report('a', 2, 'orders 0 1 2, payments 0 1');
+    expect([next.memberEpoch, assignmentOf(next)]).toEqual([2, null]);
+    expect(await fixture.overview()).toEqual({ groupState: 'Stable', a: 'orders 0 1 2, payments 0 1' });
+  });
+
+  it('computes the assignments of large groups in the background, except for the first', async () => {
+    const fixture = await ConsumerFixture.start({ orders: 1000 });
+    const first = await fixture.enter('a');
+    expect([first.memberEpoch, first.assignment!.topicPartitions[0]!.partitions.length]).toEqual([2, 1000]);
+    const others = await Promise.all(['b', 'c', 'd'].map((id) => fixture.enter(id)));
+    expect(others.map(({ memberEpoch }) => memberEpoch)).toEqual([2, 2, 2]);
+    let epoch = 2;
+    const next = async () => {
+      epoch = (await fixture.beat('d', epoch)).memberEpoch;
+      return epoch;
+    };
+    await expect.poll(next).toBe(5);
+  });
+
+  it('gives a partition to its next member when the old one no longer reports it', async () => {
+    const fixture = await ConsumerFixture.start();
+    await fixture.enter('a');
+    const joined = await fixture.enter('b');
+    expect([joined.memberEpoch, assignmentOf(joined)]).toEqual([3, '']);
+
+    const revoked = await fixture.beat('a', 2);
+    expect([revoked.memberEpoch, assignmentOf(revoked)]).toEqual([2, 'orders 0 1 2']);
+    expect(assignmentOf(await fixture.beat('b', 3))).toBeNull();
+    expect(await fixture.overview()).toMatchObject({ groupState: 'Reconciling', a: 'orders 0 1 2 3 4 5', b: '' });
+
+    const released = await fixture.report('a', 2, 'orders 0 1 2');
+    expect([released.memberEpoch, assignmentOf(released)]).toEqual([3, null]);
+    expect(assignmentOf(await fixture.beat('b', 3))).toBe('orders 3 4 5');
+    expect(await fixture.overview()).toEqual({ groupState: 'Stable', a: 'orders 0 1 2', b: 'orders 3 4 5' });
+  });
+
+  it('gives the partitions of a member that leaves or dies to the others', async () => {
+    const fixture = await pair();
+    expect(await fixture.beat('a', -1)).toMatchObject({ memberId: 'a', memberEpoch: -1 });
+    expect(assignmentOf(await fixture.beat('b', 3))).toBe('orders 0 1 2 3 4 5');
+    await fixture.enter('c');
+    await fixture.clock.advance(44_000);
+    await fixture.beat('c', 5);
+    // The session of b ends after 45 s.
+    await fixture.clock.advance(1_000);
+    expect(assignmentOf(await fixture.beat('c', 5))).toBe('orders 0 1 2 3 4 5');
+  });
+
+  it('removes a member that does not give up its partitions in time', async () => {
+    const fixture = await ConsumerFixture.start();
+    await fixture.enter('a', { rebalanceTimeoutMs: 10_000 });
+    await fixture.enter('b');
+    await fixture.beat('a', 2);
+    await fixture.clock.advance(9_000);
+    await fixture.report('a', 2, 'orders 0 1 2 3');
+    await fixture.clock.advance(1_000);
+    expect(await fixture.refusal(fixture.beat('a', 2))).toBe('UNKNOWN_MEMBER_ID');
+    expect(assignmentOf(await fixture.beat('b', 3))).toBe('orders 0 1 2 3 4 5');
+  });
+
+  it('accepts the previous epoch only if the answer with the new one was lost', async () => {
+    const fixture = await pair();
+    // The epoch of a was 2 when it reported its partitions.
+    expect((await fixture.report('a', 2, 'orders 0 1 2')).memberEpoch).toBe(3);
+    expect(await fixture.refusal(fixture.report('a', 2, 'orders 0 1 2 3'))).toBe('FENCED_MEMBER_EPOCH');
+    expect(await fixture.refusal(fixture.beat('a', 2))).toBe('FENCED_MEMBER_EPOCH');
+    expect(await fixture.refusal(fixture.beat('a', 4))).toBe('FENCED_MEMBER_EPOCH');
+    expect(await fixture.refusal(fixture.beat('x', 3))).toBe('UNKNOWN_MEMBER_ID');
+  });
+
+  it('refuses requests that cannot be valid', async () => {
+    const fixture = await ConsumerFixture.start({ orders: 1 }, { consumerMaxSize: 1 });
+    const join = (request: object) => fixture.refusal(fixture.enter('a', request));
+    expect(await fixture.refusal(fixture.beat('a', 1))).toBe('GROUP_ID_NOT_FOUND');
+    expect(await fixture.refusal(fixture.beat('a', -1))).toBe('GROUP_ID_NOT_FOUND');
+    expect(await fixture.refusal(fixture.enter(''))).toBe('INVALID_REQUEST');
+    expect(await join({ groupId: ' ' })).toBe('INVALID_REQUEST');
+    expect(await join({ instanceId: '' })).toBe('INVALID_REQUEST');
+    expect(await join({ rebalanceTimeoutMs: -1 })).toBe('INVALID_REQUEST');
+    expect(await join({ topicPartitions: null })).toBe('INVALID_REQUEST');
+    expect(await join({ subscribedTopicNames: null })).toBe('INVALID_REQUEST');
+    expect(await fixture.refusal(fixture.beat('a', -2))).toBe('INVALID_REQUEST');
+    expect(await fixture.refusal(fixture.beat('a', -3))).toBe('INVALID_REQUEST');
+    expect(await join({ serverAssignor: 'mine' })).toBe('UNSUPPORTED_ASSIGNOR');
+    expect(await join({ subscribedTopicRegex: '(' })).toBe('INVALID_REGULAR_EXPRESSION');
+    expect(await join({})).toBe('NONE');
+    expect(await fixture.refusal(fixture.enter('b'))).toBe('GROUP_MAX_SIZE_REACHED');
+    expect(await join({})).toBe('NONE');
+  });
+
+  it('keeps the partitions of a static member that is away for a while', async () => {
+    const fixture = await ConsumerFixture.start();
+    await fixture.enter('a', { instanceId: 'one' });
+    await fixture.enter('b');
+    await fixture.beat('a', 2, { instanceId: 'one' });
+    await fixture.beat('a', 2, { instanceId: 'one', topicPartitions: [] });
+    await fixture.beat('b', 3);
+    const enter = (memberId: string) => fixture.enter(memberId, { instanceId: 'one' });
+    expect(await fixture.refusal(enter('c'))).toBe('UNRELEASED_INSTANCE_ID');
+    expect(await fixture.beat('a', -2, { instanceId: 'one' })).toMatchObject({ memberEpoch: -2 });
+    const back = await enter('c');
+    expect([back.memberEpoch, assignmentOf(back)]).toEqual([3, 'orders 0 1 2']);
+    expect(await fixture.refusal(fixture.beat('a', 3, { instanceId: 'one' }))).toBe('FENCED_INSTANCE_ID');
+    expect(await fixture.overview()).toEqual({ groupState: 'Stable', b: 'orders 3 4 5', c: 'orders 0 1 2' });
+    await fixture.beat('c', -2, { instanceId: 'one' });
+    await fixture.clock.advance(30_000);
+    await fixture.beat('b', 3);
+    await fixture.clock.advance(15_000);
+    expect(assignmentOf(await fixture.beat('b', 3))).toBe('orders 0 1 2 3 4 5');
+  });
+
+  it('assigns new partitions and topics, and takes away those of deleted topics', async () => {
+    const fixture = await ConsumerFixture.start({ orders: 1 });
+    await fixture.enter('a', { subscribedTopicNames: ['orders', 'payments'] });
+    await fixture.setTopics({ orders: 2, payments: 1 });
+    const more = await fixture.beat('a', 2);
+    expect([more.memberEpoch, assignmentOf(more)]).toEqual([3, 'orders 0 1, payments 0']);
+    await fixture.setTopics({ payments: 1 });
+    expect(assignmentOf(await fixture.beat('a', 3))).toBe('payments 0');
+  });
+
+  it('finds the topics of a regular expression that the member may see, also later ones', async () => {
+    const fixture = await ConsumerFixture.start({ 'log-a': 1, 'log-secret': 1, other: 1 });
+    const mayDescribe = (topic: string) => topic !== 'log-secret';
+    const first = { rebalanceTimeoutMs: 60_000, subscribedTopicRegex: 'log-.*', topicPartitions: [] };
+    expect(assignmentOf(await fixture.beat('a', 0, first, mayDescribe))).toBe('');
+    await fixture.clock.advance(100);
+    expect(assignmentOf(await fixture.beat('a', 1))).toBe('log-a 0');
+    await fixture.setTopics({ 'log-a': 1, 'log-b': 1, other: 1 });
+    await fixture.clock.advance(10_001);
+    await fixture.beat('a', 2);
+    await settled();
+    expect(assignmentOf(await fixture.beat('a', 2))).toBe('log-a 0, log-b 0');
+  });
+
+  it.each(['TIMEOUT', 'QUEUE_FULL'] as const)('keeps the topics of a regular expression after %s', async (code) => {
+    const fixture = await ConsumerFixture.start({ 'log-a': 1 });
+    await fixture.enter('a', { subscribedTopicRegex: 'log-.*' });
+    await fixture.clock.advance(100);
+    expect(assignmentOf(await fixture.beat('a', 1))).toBe('log-a 0');
+    fixture.match = () => Promise.reject(new PatternError(new SandboxError(code, 'limit')));
+    await fixture.setTopics({ 'log-a': 1, 'log-b': 1 });
+    await fixture.clock.advance(10_001);
+    await fixture.beat('a', 2);
+    await settled();
+    expect(assignmentOf(await fixture.enter('a', { subscribedTopicRegex: 'log-.*' }))).toBe('log-a 0');
+    expect(await fixture.refusal(fixture.enter('b', { subscribedTopicRegex: 'new' }))).toBe(
+      code === 'TIMEOUT' ? 'INVALID_REGULAR_EXPRESSION' : 'COORDINATOR_LOAD_IN_PROGRESS',
+    );
+  });
+
+  it('resolves a regular expression again soon after it has exceeded a limit', async () => {
+    const fixture = await ConsumerFixture.start({ 'log-a': 1 });
+    const { match } = fixture;
+    const failure = new PatternError(new SandboxError('OUT_OF_MEMORY', 'limit'));
+    fixture.match = (pattern, texts) => ([...texts].length === 0 ? match(pattern, []) : Promise.reject(failure));
+    await fixture.enter('a', { subscribedTopicRegex: 'log-.*' });
+    await fixture.clock.advance(10_001);
+    await settled();
+    fixture.match = match;
+    await fixture.clock.advance(10_001);
+    await fixture.enter('a', { subscribedTopicRegex: 'log-.*' });
+    await fixture.clock.advance(100);
+    expect(assignmentOf(await fixture.enter('a', { subscribedTopicRegex: 'log-.*' }))).toBe('log-a 0');
+  });
+
+  it('uses the assignor that most members prefer', async () => {
+    const fixture = await ConsumerFixture.start({ orders: 2, payments: 2 });
+    const topics = { subscribedTopicNames: ['orders', 'payments'] };
+    await fixture.enter('a', topics);
+    await fixture.enter('b', topics);
+    await fixture.beat('a', 2, { serverAssignor: 'range' });
+    const { assignorName, groupEpoch } = await fixture.coordinator.describeConsumerGroup(GROUP);
+    expect([assignorName, groupEpoch]).toEqual(['range', 4]);
+  });
+
+  it('uses its own assignor if members prefer one that only another broker had', async () => {
+    const fixture = await ConsumerFixture.start({ orders: 2 }, { consumerAssignors: ['uniform', 'theirs'] });
+    expect(assignmentOf(await fixture.enter('a', { serverAssignor: 'theirs' }))).toBe('orders 0 1');
+  });
+
+  // librdkafka uses the interval as the timeout of its next heartbeat.
+  it('returns heartbeat intervals of at least 2 s, and moves partitions within 3 s', async () => {
+    const fixture = await ConsumerFixture.start();
+    const responses = [await fixture.enter('a'), await fixture.enter('b')];
+    const [ofOwner, ofNewMember] = responses.map(({ heartbeatIntervalMs }) => heartbeatIntervalMs);
+    // The owner has time to revoke before the new member asks again.
+    expect(ofNewMember! - ofOwner!).toBeGreaterThanOrEqual(400);
+    expect(ofNewMember).toBeLessThan(3000);
+    responses.push(
+      await fixture.beat('a', 2),
+      await fixture.report('a', 2, 'orders 0 1 2'),
+      await fixture.beat('b', 3),
+    );
+    responses.push(await fixture.enter('c', { subscribedTopicNames: null, subscribedTopicRegex: 'orders.*' }));
+    expect(Math.min(...responses.map(({ heartbeatIntervalMs }) => heartbeatIntervalMs))).toBeGreaterThanOrEqual(2000);
+  });
+
+  it('never returns a longer heartbeat interval than the configured one', async () => {
+    const groupNumber = (_groupId: string, name: string) => (name.includes('session') ? 45_000 : 50);
+    const fixture = await ConsumerFixture.start({ orders: 2 }, { groupNumber });
+    const responses = [await fixture.enter('a'), await fixture.enter('b')];
+    expect(responses.map(({ heartbeatIntervalMs }) => heartbeatIntervalMs)).toEqual([50, 50]);
+  });
+
+  it('resends new partitions until the member reports exactly these', async () => {
+    const fixture = await pair();
+    expect(assignmentOf(await fixture.beat('b', 3))).toBe('orders 3 4 5');
+    for (const others of ['orders 3 4', 'orders 2 3 4', 'orders 3 4 4', 'orders 2 3 4 5']) {
+      expect(assignmentOf(await fixture.report('b', 3, others))).toBe('orders 3 4 5');
+      expect(assignmentOf(await fixture.beat('b', 3))).toBe('orders 3 4 5');
+    }
+    expect(assignmentOf(await fixture.report('b', 3, 'orders 5 3 4'))).toBeNull();
+    expect(assignmentOf(await fixture.beat('b', 3))).toBeNull();
+  });
+
+  it('resends a revocation until the member acknowledges it, also of its last partition and after a failover', async () => {
+    const fixture = await ConsumerFixture.start({ orders: 1 });
+    await fixture.enter('a');
+    await fixture.report('a', 2, 'orders 0');
+    await fixture.beat('a', 2, { subscribedTopicNames: [] });
+    expect(assignmentOf(await fixture.beat('a', 2))).toBe('');
+    fixture.coordinator.resign(0, null);
+    await fixture.coordinator.elect(0, 1);
+    expect(assignmentOf(await fixture.beat('a', 2))).toBe('');
+    expect(await fixture.beat('a', 2, { topicPartitions: [] })).toMatchObject({ memberEpoch: 3, assignment: null });
+  });
+
+  it('resends the assignment to a member that rejoins with the same ID', async () => {
+    const fixture = await pair();
+    await fixture.enter('a');
+    expect(assignmentOf(await fixture.beat('a', 3))).toBe('orders 0 1 2');
+  });
+
+  it('is the same after its partition moved to another broker', async () => {
+    const fixture = await pair();
+    const before = await fixture.coordinator.describeConsumerGroup(GROUP);
+    fixture.coordinator.resign(0, null);
+    await fixture.coordinator.elect(0, 1);
+    expect(await fixture.coordinator.describeConsumerGroup(GROUP)).toEqual(before);
+    // The new coordinator cannot know whether the last response has arrived.
+    const resent = await fixture.beat('a', 3);
+    expect([resent.memberEpoch, assignmentOf(resent)]).toEqual([3, 'orders 0 1 2']);
+    await fixture.clock.advance(44_999);
+    await fixture.beat('b', 3);
+    await fixture.clock.advance(1);
+    expect(await fixture.overview()).toMatchObject({ groupState: 'Assigning', b: 'orders 3 4 5' });
+  });
+});
+
+describe('offsets of a consumer group', () => {
+  it('can be committed with an epoch that is not older than the partition', async () => {
+    const fixture = await pair();
+    const commit = (memberId: string, generationId: number, key: string) =>
+      fixture.commit({ [key]: 7 }, { memberId, generationId, topicId: 'b3JkZXJzLi4uLi4uLi4uLg' });
+    expect(await commit('a', 3, 'orders-0')).toEqual({ 'orders-0': 'NONE' });
+    // The member got it in epoch 2.
+    expect(await commit('a', 2, 'orders-0')).toEqual({ 'orders-0': 'NONE' });
+    expect(await commit('a', 1, 'orders-0')).toEqual({ 'orders-0': 'STALE_MEMBER_EPOCH' });
+    expect(await commit('a', 2, 'orders-3')).toEqual({ 'orders-3': 'STALE_MEMBER_EPOCH' });
+    expect(await commit('b', 2, 'orders-3')).toEqual({ 'orders-3': 'STALE_MEMBER_EPOCH' });
+    expect(await commit('b', 4, 'orders-3')).toEqual({ 'orders-3': 'STALE_MEMBER_EPOCH' });
+    expect(await commit('x', 3, 'orders-0')).toEqual({ 'orders-0': 'UNKNOWN_MEMBER_ID' });
+    expect(await commit('', -1, 'orders-0')).toEqual({ 'orders-0': 'UNKNOWN_MEMBER_ID' });
+  });
+
+  it('can be fetched by members with such an epoch, and by everybody without one', async () => {
+    const fixture = await pair();
+    // As versions before 10 ask, without a topic id.
+    const partitions = [{ topic: 'orders', topicId: 'AAAAAAAAAAAAAAAAAAAAAA', partition: 0 }];
+    const fetch = (memberId: string | null, memberEpoch: number) =>
+      fixture.coordinator.fetchOffsets(GROUP, partitions, false, { memberId, memberEpoch }).then(
+        () => 'NONE',
+        ({ error }) => error,
+      );
+    expect([await fetch('a', 3), await fetch('a', 2), await fetch(null, -1)]).toEqual(['NONE', 'NONE', 'NONE']);
+    expect([await fetch('b', 2), await fetch('a', 4)]).toEqual(['STALE_MEMBER_EPOCH', 'STALE_MEMBER_EPOCH']);
+    expect([await fetch('a', 1), await fetch('x', 3)]).toEqual(['STALE_MEMBER_EPOCH', 'UNKNOWN_MEMBER_ID']);
+  });
+
+  it('expire when no member subscribes to their topic, and the group with them', async () => {
+    const fixture = await pair();
+    await fixture.beat('a', -1);
+    await fixture.beat('b', -1);
+    await fixture.commit({ 'orders-0': 7 });
+    expect(await fixture.list()).toMatchObject([{ groupState: 'Empty', groupType: 'consumer' }]);
+    await fixture.clock.advance(8 * 24 * 60 * 60 * 1000);
+    expect(await fixture.list()).toEqual([]);
+  });
+});
+
+describe('an empty group', () => {
+  it('changes its type with the next member', async () => {
+    const fixture = await ConsumerFixture.start();
+    await fixture.commit({ 'orders-0': 7 });
+    await fixture.enter('a');
+    expect(await fixture.list()).toMatchObject([{ groupState: 'Stable', groupType: 'consumer' }]);
+    expect(await fixture.delete()).toBe('NON_EMPTY_GROUP');
+    await fixture.beat('a', -1);
+    expect((await fixture.join()).error).toBe('MEMBER_ID_REQUIRED');
+    expect(await fixture.list()).toMatchObject([{ groupType: 'classic' }]);
+    expect(await fixture.committed()).toEqual({ 'orders-0': 7 });
+  });
+});

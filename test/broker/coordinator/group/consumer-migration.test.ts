@@ -1,0 +1,134 @@
+/** Groups change between the classic and the consumer protocol while members run (KIP-848). */
+import { describe, expect, it } from 'vitest';
+import { codec } from '../../../../protocol/codec.ts';
+import { consumerProtocolAssignment } from '../../../../protocol/schema/records/consumer-protocol-assignment.ts';
+import { Reader } from '../../../../protocol/wire/reader.ts';
+import { Writer } from '../../../../protocol/wire/writer.ts';
+import { assignmentOf, ConsumerFixture } from '../support/consumer-fixture.ts';
+import { settled } from '../support/counters.ts';
+import { GROUP } from '../support/group-fixture.ts';
+
+/** An assignment as the leader of a classic group encodes it. */
+function encoded(partitions: number[]): string {
+  const writer = new Writer();
+  writer.int16(0);
+  codec(consumerProtocolAssignment, 0).encode({ assignedPartitions: [{ topic: 'orders', partitions }] }, writer);
+  return writer.toBuffer().toString('latin1');
+}
+
+function decoded(assignment: Buffer | undefined): number[] {
+  const reader = new Reader(assignment!, 2);
+  return codec(consumerProtocolAssignment, 0)
+    .decode(reader)
+    .assignedPartitions.flatMap(({ partitions }) => partitions);
+}
+
+/** A classic member with all six partitions, in a group that a consumer member joins. */
+async function upgraded(config = {}) {
+  const fixture = await ConsumerFixture.start({ orders: 6 }, config);
+  const joining = fixture.joinWithId();
+  await settled();
+  await fixture.clock.advance(0);
+  const { memberId, generationId } = await joining;
+  const assignments = new Map([[memberId, Buffer.from(encoded([0, 1, 2, 3, 4, 5]), 'latin1')]]);
+  const identity = { groupId: GROUP, memberId, groupInstanceId: null };
+  await fixture.coordinator.sync({
+    ...identity,
+    generationId: generationId!,
+    protocolType: null,
+    protocolName: null,
+    assignments,
+  });
+  return { fixture, memberId, generationId: generationId! };
+}
+
+describe('a classic group', () => {
+  it('becomes a consumer group with its first member of that protocol, and serves both', async () => {
+    const { fixture, memberId, generationId } = await upgraded();
+    const joined = await fixture.enter('new');
+    expect([joined.memberEpoch, assignmentOf(joined)]).toEqual([generationId + 1, '']);
+    expect(await fixture.overview()).toMatchObject({ groupState: 'Reconciling', [memberId]: 'orders 0 1 2 3 4 5' });
+
+    // The classic member joins again for each step.
+    expect(await fixture.heartbeat(memberId, generationId)).toBe('REBALANCE_IN_PROGRESS');
+    const again = await fixture.join({ memberId });
+    expect(again).toMatchObject({ error: 'NONE', generationId: generationId + 1, protocolName: 'range' });
+    const { error, assignment } = await fixture.sync(memberId, generationId + 1);
+    expect([error, decoded(assignment)]).toEqual(['NONE', [0, 1, 2]]);
+    expect(await fixture.heartbeat(memberId, generationId + 1)).toBe('NONE');
+    expect(assignmentOf(await fixture.beat('new', generationId + 1))).toBe('orders 3 4 5');
+    expect(await fixture.overview()).toMatchObject({ groupState: 'Stable', new: 'orders 3 4 5' });
+    expect(await fixture.commit({ 'orders-0': 1 }, { memberId, generationId: 9 })).toEqual({
+      'orders-0': 'ILLEGAL_GENERATION',
+    });
+  });
+
+  it('becomes classic again when the last member of the consumer protocol leaves', async () => {
+    const { fixture, memberId, generationId } = await upgraded();
+    await fixture.enter('new');
+    await fixture.beat('new', -1);
+    await fixture.clock.advance(0);
+    await settled();
+    expect(await fixture.list()).toMatchObject([{ groupType: 'classic', groupState: 'PreparingRebalance' }]);
+    // The member still has its partitions, and commits before it gives them up.
+    expect(await fixture.heartbeat(memberId, generationId)).toBe('REBALANCE_IN_PROGRESS');
+    expect(await fixture.commit({ 'orders-0': 1 }, { memberId, generationId })).toEqual({ 'orders-0': 'NONE' });
+    expect(await fixture.join({ memberId })).toMatchObject({ error: 'NONE', leader: memberId });
+    expect(await fixture.heartbeat(memberId, generationId)).toBe('ILLEGAL_GENERATION');
+  });
+
+  it('makes its members join again if another broker takes over before they have', async () => {
+    const { fixture, memberId, generationId } = await upgraded();
+    await fixture.enter('new');
+    await fixture.beat('new', -1);
+    await fixture.clock.advance(0);
+    await settled();
+    fixture.coordinator.resign(0, null);
+    await fixture.coordinator.elect(0, 1);
+    expect(await fixture.heartbeat(memberId, generationId)).toBe('ILLEGAL_GENERATION');
+  });
+
+  it('gives such a member an epoch also in its first rebalance, on hundreds of partitions', async () => {
+    const fixture = await ConsumerFixture.start({ orders: 600 }, { initialRebalanceDelayMs: 3000 });
+    const joining = fixture.joinWithId();
+    await settled();
+    expect((await fixture.enter('new')).memberEpoch).toBe(1);
+    expect((await joining).error).toBe('REBALANCE_IN_PROGRESS');
+  });
+
+  it('becomes classic again also if its partition moves just then', async () => {
+    const { fixture } = await upgraded();
+    await fixture.enter('new');
+    await fixture.beat('new', -1);
+    fixture.coordinator.resign(0, null);
+    await fixture.coordinator.elect(0, 1);
+    await fixture.clock.advance(0);
+    expect(await fixture.list()).toMatchObject([{ groupType: 'classic' }]);
+  });
+
+  it('gives the partitions of the last consumer member to the others if it may not become classic again', async () => {
+    const { fixture, memberId, generationId } = await upgraded({ consumerMigrationPolicy: 'upgrade' });
+    await fixture.enter('new');
+    await fixture.join({ memberId });
+    await fixture.sync(memberId, generationId + 1);
+    await fixture.beat('new', generationId + 1);
+    await fixture.beat('new', -1);
+    await fixture.clock.advance(0);
+    expect(await fixture.heartbeat(memberId, generationId + 1)).toBe('REBALANCE_IN_PROGRESS');
+    const again = await fixture.join({ memberId });
+    const { assignment } = await fixture.sync(memberId, again.generationId!);
+    expect(decoded(assignment)).toEqual([0, 1, 2, 3, 4, 5]);
+  });
+
+  it('is refused to such members if the migration policy says so', async () => {
+    const { fixture } = await upgraded({ consumerMigrationPolicy: 'downgrade' });
+    expect(await fixture.refusal(fixture.enter('new'))).toBe('GROUP_ID_NOT_FOUND');
+    expect(await fixture.list()).toMatchObject([{ groupType: 'classic', groupState: 'Stable' }]);
+  });
+
+  it('takes no classic members as a consumer group if migration is off', async () => {
+    const fixture = await ConsumerFixture.start({ orders: 1 }, { consumerMigrationPolicy: 'disabled' });
+    await fixture.enter('new');
+    expect((await fixture.join()).error).toBe('INCONSISTENT_GROUP_PROTOCOL');
+  });
+});

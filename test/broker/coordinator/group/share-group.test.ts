@@ -1,0 +1,217 @@
+/** Single requests are compared with Apache Kafka in compat-tests/differential. These tests are about time and failures. */
+import { expect, it, vi } from 'vitest';
+import { KafkaError } from '../../../../protocol/errors.ts';
+import type { GroupCoordinatorConfig } from '../../../../src/broker/coordinator/group/config.ts';
+import { assignmentOf, ConsumerFixture, textOf, topicId } from '../support/consumer-fixture.ts';
+import { settled } from '../support/counters.ts';
+import type { FakePartitionWriter } from '../support/fake-partition-writer.ts';
+import { errorOf, GROUP } from '../support/group-fixture.ts';
+import { withGroupConfigs } from '../support/streams-fixture.ts';
+
+const JOBS = topicId('jobs');
+const away = () => Promise.reject(new KafkaError('COORDINATOR_NOT_AVAILABLE', 'it is away'));
+
+async function start(partitions = 2, config: Partial<GroupCoordinatorConfig> = {}, writer?: FakePartitionWriter) {
+  const fixture = await ConsumerFixture.start({ jobs: partitions }, config, writer);
+  const { share } = fixture.coordinator;
+  const epochs = new Map<string, number>();
+  /** Joins, or sends the next heartbeat. Resolves when what it has started is over. */
+  const beat = async (memberId = 'a', memberEpoch = epochs.get(memberId) ?? 0) => {
+    const request = {
+      groupId: GROUP,
+      memberId,
+      memberEpoch,
+      rackId: null,
+      subscribedTopicNames: memberEpoch === 0 ? ['jobs'] : null,
+    };
+    const answer = await share.heartbeat(request, { clientId: 'client', clientHost: '/127.0.0.1' });
+    epochs.set(memberId, Math.max(answer.memberEpoch, 0));
+    await settled();
+    return answer;
+  };
+  const calls = () => fixture.persister.calls.splice(0).map((call) => call.replace(JOBS, 'jobs'));
+  const assignments = async () =>
+    (await share.describe(GROUP)).members.map(({ assignment }) => textOf(assignment.topicPartitions));
+  return { fixture, share, beat, calls, assignments };
+}
+
+/** Holds the answers of the share coordinators until the returned function is called. */
+function hold({ persister }: ConsumerFixture): () => Promise<void> {
+  let release = (): void => {};
+  const released = new Promise<void>((resolve) => {
+    release = resolve;
+  });
+  persister.answer = () => released;
+  return () => {
+    release();
+    return settled();
+  };
+}
+
+it('a member gets partitions only when they have state, and asks often until then', async () => {
+  const { fixture, beat, calls } = await start();
+  const release = hold(fixture);
+  expect(assignmentOf(await beat())).toBe('');
+  expect(await beat()).toMatchObject({ assignment: null, heartbeatIntervalMs: expect.closeTo(100, -1) });
+  expect(calls()).toEqual(['initialize jobs-0 in 2 at -1', 'initialize jobs-1 in 2 at -1']);
+  await release();
+  const answer = await beat();
+  expect([assignmentOf(answer), answer.heartbeatIntervalMs]).toEqual(['jobs 0 1', 2000]);
+  await fixture.setTopics({ jobs: 3 });
+  await beat();
+  expect(calls()).toEqual(['initialize jobs-2 in 4 at 0']);
+  expect(assignmentOf(await beat())).toBe('jobs 0 1 2');
+});
+
+it('an assignment is resent until the member sends the epoch that came with it', async () => {
+  const { beat } = await start();
+  const { memberEpoch: before } = await beat();
+  const lost = await beat();
+  expect(assignmentOf(lost)).toBe('jobs 0 1');
+  expect(assignmentOf(await beat('a', before))).toBe('jobs 0 1');
+  expect(assignmentOf(await beat('a', lost.memberEpoch))).toBeNull();
+});
+
+it('an assignment that changes within an epoch is resent until the next epoch is acknowledged', async () => {
+  const { fixture, beat } = await start(2, withGroupConfigs({ 'share.assignment.interval.ms': 5000 }));
+  await fixture.clock.advance(1);
+  await beat();
+  await fixture.clock.advance(5000);
+  const { memberEpoch } = await beat();
+  await fixture.setTopics({});
+  for (const response of [await beat(), await beat()]) {
+    expect([response.memberEpoch, assignmentOf(response)]).toEqual([memberEpoch, '']);
+  }
+  await fixture.clock.advance(5000);
+  expect([assignmentOf(await beat()), assignmentOf(await beat())]).toEqual(['', null]);
+});
+
+it('a topic whose initialization fails in part is tried again as a new one, after a pause and in a later epoch', async () => {
+  const { fixture, beat, calls } = await start();
+  fixture.persister.answer = async ({ partition }) => (partition === 1 ? away() : undefined);
+  await beat();
+  calls();
+  fixture.persister.answer = async () => {};
+  expect([assignmentOf(await beat()), calls()]).toEqual([null, []]);
+  await fixture.clock.advance(1000);
+  await beat();
+  expect(calls()).toEqual(['initialize jobs-0 in 3 at -1', 'initialize jobs-1 in 3 at -1']);
+  expect(assignmentOf(await beat())).toBe('jobs 0 1');
+});
+
+it('a repeated initialization keeps the state of partitions that were read meanwhile', async () => {
+  const { fixture, beat, calls } = await start();
+  fixture.persister.answer = async ({ partition }) => (partition === 1 ? away() : undefined);
+  await beat();
+  calls();
+  fixture.persister.answer = async () => {};
+  vi.spyOn(fixture.persister, 'readSummary').mockImplementation(async ({ partition }) => {
+    const progress = partition === 0 ? 7 : -1;
+    return { stateEpoch: 2, leaderEpoch: 0, startOffset: progress, deliveryCompleteCount: progress };
+  });
+  await fixture.clock.advance(1000);
+  await beat();
+  expect(calls()).toEqual(['initialize jobs-1 in 3 at -1']);
+  expect(assignmentOf(await beat())).toBe('jobs 0 1');
+});
+
+it('the next coordinator completes an initialization, and ends the sessions of silent members', async () => {
+  const first = await start(1);
+  hold(first.fixture);
+  await first.beat('a');
+  await first.beat('b');
+  const { fixture, beat, calls, assignments } = await start(1, {}, first.fixture.writer);
+  await fixture.clock.advance(30_000);
+  await beat('a', 2);
+  expect(calls()).toEqual(['initialize jobs-0 in 4 at -1']);
+  await fixture.clock.advance(15_000);
+  await beat('a');
+  expect(await assignments()).toEqual(['jobs 0']);
+});
+
+it('a group stays until all its state is deleted', async () => {
+  const { fixture, beat, calls } = await start();
+  await beat();
+  await beat('a', -1);
+  fixture.persister.answer = away;
+  expect(await fixture.delete()).toBe('COORDINATOR_NOT_AVAILABLE');
+  calls();
+  fixture.persister.answer = async () => {};
+  expect(await fixture.list()).toEqual([
+    { groupId: GROUP, protocolType: 'share', groupType: 'share', groupState: 'Empty' },
+  ]);
+  expect([await fixture.delete(), calls()]).toEqual(['NONE', ['delete jobs-0', 'delete jobs-1']]);
+  expect(await (await start(2, {}, fixture.writer)).fixture.list()).toEqual([]);
+});
+
+it('a member that joins during a deletion keeps the group, and gets new state afterwards', async () => {
+  const { fixture, beat, calls } = await start(1);
+  await beat();
+  await beat('a', -1);
+  const release = hold(fixture);
+  const deletion = fixture.delete();
+  await settled();
+  expect(assignmentOf(await beat('b'))).toBe('');
+  expect(calls().at(-1)).toBe('delete jobs-0');
+  await release();
+  expect(await deletion).toBe('NON_EMPTY_GROUP');
+  await beat('b');
+  expect(calls()).toEqual(['initialize jobs-0 in 5 at -1']);
+  expect(assignmentOf(await beat('b'))).toBe('jobs 0');
+});
+
+it('an alteration waits for an initialization, and has a later epoch than the state that members used', async () => {
+  const { fixture, share, beat, calls } = await start(1);
+  const release = hold(fixture);
+  await beat();
+  await beat('a', -1);
+  const alteration = share.alterOffsets(GROUP, new Map([[JOBS, new Map([[0, 5]])]]));
+  await settled();
+  expect(calls()).toEqual(['initialize jobs-0 in 2 at -1']);
+  await release();
+  expect([await alteration, calls()]).toEqual([new Map(), ['initialize jobs-0 in 3 at 5']]);
+});
+
+it('a topic that is created again under its name is a new one', async () => {
+  const { fixture, share, beat, calls } = await start(1);
+  await beat();
+  await beat();
+  await fixture.setTopics({});
+  expect(await share.initializedPartitions(GROUP)).toEqual(new Map());
+  expect(assignmentOf(await beat())).toBe('');
+  await fixture.setTopics({ jobs: 1 }, { jobs: topicId('again') });
+  await beat();
+  expect(calls().at(-1)).toMatch(/ at -1$/);
+  expect(assignmentOf(await beat())).toBe('again 0');
+});
+
+it('a member loses a deleted topic at once, also while the next assignment has to wait', async () => {
+  const groupNumber = (_groupId: string, name: string) => (name === 'share.assignment.interval.ms' ? 1000 : 45_000);
+  const { fixture, beat } = await start(1, { groupNumber });
+  await beat();
+  await fixture.clock.advance(1000);
+  expect(assignmentOf(await beat())).toBe('jobs 0');
+  await fixture.setTopics({});
+  expect(await beat()).toMatchObject({ memberEpoch: 3, assignment: { topicPartitions: [] } });
+});
+
+it('large groups are assigned in the background, and a full one takes nobody else', async () => {
+  const { beat, assignments } = await start(600, { shareMaxSize: 2 });
+  await beat('a');
+  await beat('b');
+  expect(await errorOf(beat('c'))).toBe('GROUP_MAX_SIZE_REACHED');
+  const counts = async () => {
+    await beat('a');
+    await beat('b');
+    return (await assignments()).map((text) => text.split(' ').length - 1);
+  };
+  await expect.poll(counts, { interval: 1 }).toEqual([300, 300]);
+});
+
+it('an empty share group does not expire', async () => {
+  const { fixture, beat } = await start(1, { offsetsRetentionMs: 1000, offsetsRetentionCheckIntervalMs: 1000 });
+  await beat();
+  await beat('a', -1);
+  await fixture.clock.advance(5000);
+  expect(await fixture.list()).toHaveLength(1);
+});

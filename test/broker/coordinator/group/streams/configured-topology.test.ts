@@ -1,0 +1,102 @@
+/** Expected counts and messages are those of Apache Kafka's `InternalTopicManager`. */
+import { expect, it } from 'vitest';
+import { configureTopology } from '../../../../../src/broker/coordinator/group/streams/configured-topology.ts';
+import {
+  checkedTopics,
+  checkTopology,
+  type Topology,
+} from '../../../../../src/broker/coordinator/group/streams/topology.ts';
+import { internal, topologyOf } from '../../support/streams-fixture.ts';
+
+function configured(topology: Topology, topics: Readonly<Record<string, number>>) {
+  const { problem, missingTopics, subtopologies } = configureTopology(topology, (topic) => topics[topic]);
+  return {
+    problem: problem?.statusDetail,
+    missing: Object.fromEntries(missingTopics.map(({ name, partitions }) => [name, partitions])),
+    tasks: Array.from(subtopologies.values(), ({ numTasks }) => numTasks),
+  };
+}
+
+const JOIN_OF_FIRSTS = [{ sourceTopics: [0], sourceTopicRegex: [], repartitionSourceTopics: [0] }];
+
+const joined = (partitions: number) =>
+  topologyOf(
+    { sourceTopics: ['clicks', 'views'], repartitionSinkTopics: ['by-user'] },
+    {
+      sourceTopics: ['users'],
+      repartitionSourceTopics: [internal('by-user', partitions)],
+      stateChangelogTopics: [internal('store')],
+      copartitionGroups: JOIN_OF_FIRSTS,
+    },
+  );
+
+it('a repartition topic gets the partitions of the topic that it is joined with', () => {
+  const sources = { clicks: 2, views: 8, users: 3 };
+  expect(configured(joined(0), sources).missing).toEqual({ 'by-user': 3, store: 3 });
+  expect(configured(joined(0), { ...sources, 'by-user': 3, store: 3 })).toEqual({ missing: {}, tasks: [8, 3] });
+  expect(configured(joined(0), { ...sources, store: 4 }).problem).toBe(
+    'Existing topic store has different number of partitions: expected 3, found 4',
+  );
+  expect(configured(joined(5), sources).problem).toBe(
+    "Number of partitions [5] of repartition topic [by-user] doesn't match number of partitions [3] of the source topic.",
+  );
+});
+
+it('otherwise it gets those of the largest input of its writer, along chains in any order', () => {
+  const chain = topologyOf(
+    { repartitionSourceTopics: [internal('second')] },
+    { repartitionSourceTopics: [internal('first')], repartitionSinkTopics: ['second'] },
+    { sourceTopics: ['clicks', 'views'], repartitionSinkTopics: ['first'] },
+  );
+  expect(configured(chain, { clicks: 2, views: 8 }).missing).toEqual({ first: 8, second: 8 });
+});
+
+it("the user's topics of a join must match, and must exist", () => {
+  const copartitionGroups = [{ sourceTopics: [0, 1], sourceTopicRegex: [], repartitionSourceTopics: [] }];
+  const topology = topologyOf({ sourceTopics: ['b', 'a', 'e', 'd', 'c'], copartitionGroups });
+  expect(configured(topology, {}).problem).toBe('Source topics a, b, c and 2 additional topics are missing.');
+  expect(configured(topology, { a: 1, b: 2, c: 1, d: 1, e: 1 }).problem).toBe(
+    'Following topics do not have the same number of partitions: [{a=1, b=2}]',
+  );
+});
+
+it('the work for a topology does not grow with the product of its joins and its topics', () => {
+  const repartitionSourceTopics = Array.from({ length: 300 }, (_, i) => internal(`r${i}`, 1));
+  const join = { sourceTopics: [], sourceTopicRegex: [], repartitionSourceTopics: [0] };
+  let lookups = 0;
+  const topology = topologyOf({ repartitionSourceTopics, copartitionGroups: new Array(300).fill(join) });
+  configureTopology(topology, () => void lookups++);
+  expect(lookups).toBeLessThan(10 * 300);
+});
+
+/** Each subtopology writes what the next one reads. */
+const LONG_CHAIN = topologyOf(
+  ...Array.from({ length: 1000 }, (_, i) => ({
+    repartitionSourceTopics: [internal(`r${i + 1}`)],
+    repartitionSinkTopics: [`r${i}`],
+  })),
+  { sourceTopics: ['a'], repartitionSinkTopics: ['r1000'] },
+);
+
+it.each<[string, Topology]>([
+  ['a chain of more than 200 repartition topics', LONG_CHAIN],
+  ['loops in the topology', topologyOf({ repartitionSourceTopics: [internal('r')], repartitionSinkTopics: ['r'] })],
+  ['never used as a sink', topologyOf({ repartitionSourceTopics: [internal('r')] })],
+  ['No source topics found', topologyOf({})],
+  ['must have an undefined partition count', topologyOf({ stateChangelogTopics: [internal('store', 3)] })],
+  ['two subtopologies with the id 0', topologyOf({}, { subtopologyId: '0' })],
+  ['names a topic that it does not read', topologyOf({ sourceTopics: ['a'], copartitionGroups: JOIN_OF_FIRSTS })],
+  ['internal topics __consumer_offsets', topologyOf({ sourceTopics: ['__consumer_offsets'] })],
+  ['a b are not valid', topologyOf({ repartitionSinkTopics: ['a b'] })],
+  ['more than 100000 tasks', topologyOf({ sourceTopics: ['huge'] }, { sourceTopics: ['huge'] })],
+  ['more than 20000 subtopologies and topics', topologyOf({ sourceTopics: new Array<string>(20_000).fill('a') })],
+])('a topology is invalid: %s', (message, topology) => {
+  const use = () => {
+    checkedTopics(topology);
+    checkTopology(topology);
+    configured(topology, { a: 1, huge: 60_000 });
+  };
+  expect(use).toThrow(
+    expect.objectContaining({ error: 'STREAMS_INVALID_TOPOLOGY', message: expect.stringContaining(message) }),
+  );
+});

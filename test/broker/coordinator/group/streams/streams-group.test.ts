@@ -1,0 +1,254 @@
+/** Streams groups (KIP-1071). compat-tests/differential/streams-groups.mjs compares the same rules with Apache Kafka. */
+import { describe, expect, it } from 'vitest';
+import { KafkaError } from '../../../../../protocol/errors.ts';
+import type { GroupCoordinatorConfig } from '../../../../../src/broker/coordinator/group/config.ts';
+import { ConsumerFixture } from '../../support/consumer-fixture.ts';
+import { settled } from '../../support/counters.ts';
+import { GROUP } from '../../support/group-fixture.ts';
+import { STATEFUL, StreamsMembers, topologyOf, withGroupConfigs } from '../../support/streams-fixture.ts';
+
+async function start(config: Partial<GroupCoordinatorConfig> = {}, partitions = 2) {
+  const fixture = await ConsumerFixture.start({ orders: partitions, store: partitions }, config);
+  return { fixture, group: new StreamsMembers(fixture) };
+}
+
+const ONE_STANDBY = withGroupConfigs({ 'streams.num.standby.replicas': 1 });
+const codesOf = ({ status }: { status: readonly { statusCode: number }[] }) => status.map((each) => each.statusCode);
+
+describe('tasks', () => {
+  it('move only after their owner has given them up', async () => {
+    const { group } = await start();
+    expect(await group.enter('a')).toMatchObject({ memberEpoch: 2, tasks: 'a0_0 a0_1', status: [] });
+    expect(await group.enter('b')).toMatchObject({ memberEpoch: 3, tasks: '', heartbeatIntervalMs: 2500 });
+    expect(await group.beat('a', 2)).toMatchObject({ memberEpoch: 2, tasks: 'a0_0' });
+    await group.report('a', 2, 'a0_0 a0_1');
+    expect(await group.beat('b', 3)).toMatchObject({ tasks: null });
+    expect(await group.report('a', 2, 'a0_0')).toMatchObject({ memberEpoch: 3 });
+    expect(await group.beat('b', 3)).toMatchObject({ tasks: 'a0_1' });
+    await group.report('b', 3, 'a0_1');
+    expect(await group.beat('b', 3)).toMatchObject({ tasks: null, heartbeatIntervalMs: 2000 });
+    expect(await group.describe()).toMatchObject({ groupState: 'Stable', groupEpoch: 3, assignorName: 'sticky' });
+  });
+
+  it('change their role without leaving the member', async () => {
+    const { group } = await start(ONE_STANDBY);
+    await group.enter('a');
+    expect(await group.enter('b')).toMatchObject({ tasks: 's0_0' });
+    expect(await group.beat('a', 2)).toMatchObject({ memberEpoch: 2, tasks: 'a0_0 s0_1' });
+    await group.report('a', 2, 'a0_0 s0_1');
+    expect(await group.beat('b', 3)).toMatchObject({ tasks: 'a0_1 s0_0' });
+    await group.beat('a', -1);
+    expect(await group.beat('b', 3)).toMatchObject({ memberEpoch: 4, tasks: 'a0_0 a0_1' });
+  });
+
+  it('have no standby in the process that runs them', async () => {
+    const { group } = await start(ONE_STANDBY);
+    await group.enter('a', { processId: 'one' });
+    await group.enter('b', { processId: 'one' });
+    const { members } = await group.describe();
+    expect(members.flatMap(({ targetAssignment }) => targetAssignment.standbyTasks)).toEqual([]);
+  });
+
+  it('are sent again to a member whose answer was lost', async () => {
+    const { group } = await start();
+    await group.enter('a');
+    await group.enter('b');
+    await group.report('a', 2, 'a0_0');
+    await group.beat('b', 3);
+    expect(await group.report('b', 3, '')).toMatchObject({ tasks: 'a0_1' });
+  });
+
+  it('are resent until the member reports them in their roles', async () => {
+    const { group } = await start(ONE_STANDBY);
+    await group.enter('a');
+    await group.report('a', 2, 'a0_0 a0_1');
+    await group.enter('b');
+    await group.beat('a', 2);
+    expect(await group.beat('a', 2)).toMatchObject({ tasks: 'a0_0 s0_1' });
+    await group.report('a', 2, 'a0_0 s0_1');
+    expect(await group.beat('a', 3)).toMatchObject({ tasks: null });
+    await group.beat('b', 3);
+    await group.report('b', 3, 's0_0');
+    expect(await group.beat('b', 3)).toMatchObject({ tasks: 'a0_1 s0_0' });
+  });
+
+  it('are sent again if the lost answer took a task away that the member had not started yet', async () => {
+    const { group } = await start();
+    await group.enter('a');
+    await group.enter('b');
+    await group.beat('a', 2);
+    expect(await group.report('a', 2, 'a0_0')).toMatchObject({ tasks: 'a0_0' });
+  });
+
+  it('go to the member that has their state on disk', async () => {
+    const { fixture, group } = await start(withGroupConfigs({ 'streams.initial.rebalance.delay.ms': 3000 }));
+    expect(await group.enter('a')).toMatchObject({ memberEpoch: 1, tasks: '', status: [{ statusCode: 5 }] });
+    await group.enter('b', { taskOffsets: [{ subtopologyId: '0', partition: 0, offset: 70 }] });
+    await fixture.clock.advance(3000);
+    expect(await group.beat('a', 1)).toMatchObject({ memberEpoch: 3, tasks: 'a0_1', status: [] });
+    expect(await group.beat('b', 1)).toMatchObject({ memberEpoch: 3, tasks: 'a0_0' });
+  });
+
+  it('wait for the assignment interval, and follow a changed number of standbys', async () => {
+    const configs = { 'streams.assignment.interval.ms': 5000, 'streams.num.standby.replicas': 0 };
+    const { fixture, group } = await start(withGroupConfigs(configs), 1);
+    await group.enter('a');
+    expect(await group.enter('b')).toMatchObject({ memberEpoch: 2, status: [{ statusCode: 5 }] });
+    await fixture.clock.advance(5000);
+    expect(await group.beat('b', 2)).toMatchObject({ memberEpoch: 3, tasks: null, status: [] });
+    configs['streams.num.standby.replicas'] = 1;
+    await fixture.clock.advance(5000);
+    expect(await group.beat('b', 3)).toMatchObject({ memberEpoch: 4, tasks: 's0_0' });
+  });
+
+  it('of a large topology are assigned in the background', async () => {
+    const { fixture, group } = await start({}, 600);
+    expect(await group.enter('a')).toMatchObject({ memberEpoch: 1, tasks: '', heartbeatIntervalMs: 100 });
+    await fixture.clock.advance(100);
+    expect((await group.beat('a', 1)).activeTasks?.[0]?.partitions).toHaveLength(600);
+  });
+
+  it('are not left with a member whose join was lost while they were assigned', async () => {
+    const { fixture, group } = await start(withGroupConfigs({ 'streams.assignment.interval.ms': 0 }), 600);
+    await group.enter('a');
+    await fixture.clock.advance(100);
+    await group.beat('a', 1);
+    // The slice of the background is over, so the next computation begins with a pause.
+    await fixture.clock.advance(100);
+    fixture.writer.nextFailure = new KafkaError('NOT_ENOUGH_REPLICAS', 'alone');
+    await expect(group.enter('b')).rejects.toMatchObject({ error: 'COORDINATOR_NOT_AVAILABLE' });
+    // This raises the group to the epoch that the lost join had.
+    await group.beat('a', 2, { rackId: 'east' });
+    await fixture.clock.advance(100);
+    const { members } = await group.describe();
+    expect(members[0]?.targetAssignment.activeTasks[0]?.partitions).toHaveLength(600);
+  });
+
+  it('have offsets only as far as a topology can have tasks', async () => {
+    const { group } = await start();
+    await group.enter('a');
+    const offsets = Array.from({ length: 100_001 }, (_, partition) => ({ subtopologyId: '0', partition, offset: 1 }));
+    await expect(group.beat('a', 2, { taskEndOffsets: offsets })).rejects.toMatchObject({ error: 'INVALID_REQUEST' });
+  });
+});
+
+describe('members', () => {
+  it('are removed if they keep tasks too long or fall silent, also by the next coordinator', async () => {
+    const { fixture, group } = await start();
+    await group.enter('a', { rebalanceTimeoutMs: 10_000 });
+    await group.enter('b');
+    await group.beat('a', 2);
+    fixture.coordinator.resign(0, null);
+    await settled();
+    await fixture.coordinator.elect(0, 1);
+    await fixture.clock.advance(10_000);
+    expect(await group.beat('b', 3)).toMatchObject({ tasks: 'a0_0 a0_1' });
+    await expect(group.beat('a', 2)).rejects.toMatchObject({ error: 'UNKNOWN_MEMBER_ID' });
+    await fixture.clock.advance(45_000);
+    expect(await group.describe()).toMatchObject({ groupState: 'Empty', members: [] });
+  });
+
+  it('that are static come back to their tasks without a new epoch, even into a full group', async () => {
+    const { group } = await start({ streamsMaxSize: 1 });
+    const one = { instanceId: 'one', processId: 'p' };
+    await group.enter('a', one);
+    await expect(group.enter('x')).rejects.toMatchObject({ error: 'GROUP_MAX_SIZE_REACHED' });
+    await expect(group.enter('b', one)).rejects.toMatchObject({ error: 'UNRELEASED_INSTANCE_ID' });
+    await group.beat('a', -2, one);
+    expect(await group.enter('b', one)).toMatchObject({ memberEpoch: 2, tasks: 'a0_0 a0_1' });
+    await expect(group.beat('a', 2, one)).rejects.toMatchObject({ error: 'FENCED_INSTANCE_ID' });
+    await group.beat('b', -2, one);
+    expect(await group.enter('c', { ...one, processId: 'q' })).toMatchObject({ memberEpoch: 3, tasks: 'a0_0 a0_1' });
+  });
+
+  it('hear of a shutdown until the group is empty', async () => {
+    const { group } = await start();
+    await group.enter('a');
+    await group.enter('b');
+    await group.beat('b', -1, { shutdownApplication: true });
+    expect(codesOf(await group.beat('a', 2))).toEqual([4]);
+    await group.beat('a', -1);
+    expect(codesOf(await group.enter('c'))).toEqual([]);
+  });
+
+  it('hear of an old topology and of missing tags, and cannot change the topology', async () => {
+    const { group } = await start({ rackAwareTags: () => ['zone'] });
+    const clientTags = [{ key: 'zone', value: 'west' }];
+    expect(codesOf(await group.enter('a', { topology: { ...STATEFUL, epoch: 1 }, clientTags }))).toEqual([]);
+    expect(codesOf(await group.enter('b'))).toEqual([0, 6]);
+    const other = { ...topologyOf({ sourceTopics: ['orders'] }), epoch: 1 };
+    await expect(group.enter('c', { topology: other })).rejects.toMatchObject({ error: 'INVALID_REQUEST' });
+  });
+
+  it('learn the endpoints of all members when these change', async () => {
+    const { group } = await start();
+    const userEndpoint = { host: 'a', port: 80 };
+    await group.enter('a', { userEndpoint });
+    await group.enter('b');
+    const { endpointInformationEpoch = -1 } = await group.beat('a', 2);
+    expect((await group.beat('b', 3)).partitionsByUserEndpoint).toEqual([
+      { userEndpoint, activePartitions: [{ topic: 'orders', partitions: [0] }], standbyPartitions: [] },
+    ]);
+    expect((await group.beat('b', 3, { endpointInformationEpoch })).partitionsByUserEndpoint).toBeUndefined();
+  });
+});
+
+describe('the group', () => {
+  it('takes all tasks away while a source topic is missing, and gives clients their full time to wait for it', async () => {
+    const { fixture, group } = await start();
+    await group.enter('a');
+    await fixture.setTopics({ store: 2 });
+    const status = [{ statusCode: 1, statusDetail: 'Source topics orders are missing.' }];
+    expect(await group.beat('a', 2)).toMatchObject({ tasks: '', status, heartbeatIntervalMs: 5000 });
+    expect(await group.describe()).toMatchObject({ groupState: 'NotReady' });
+    expect(await fixture.list({ states: ['NotReady'] })).toMatchObject([{ groupType: 'streams' }]);
+    await fixture.setTopics({ orders: 2, store: 2 });
+    expect(await group.report('a', 2, '')).toMatchObject({ tasks: 'a0_0 a0_1', status: [] });
+  });
+
+  it('notices new topics again if the write about them was lost', async () => {
+    const { fixture, group } = await start();
+    await group.enter('a');
+    await fixture.setTopics({ orders: 3, store: 3 });
+    fixture.writer.nextFailure = new KafkaError('NOT_ENOUGH_REPLICAS', 'alone');
+    await expect(group.beat('a', 2)).rejects.toMatchObject({ error: 'COORDINATOR_NOT_AVAILABLE' });
+    expect(await group.beat('a', 2)).toMatchObject({ memberEpoch: 3, tasks: 'a0_0 a0_1 a0_2' });
+  });
+
+  it('takes commits with an older epoch only for tasks that the member had then', async () => {
+    const { fixture, group } = await start();
+    await group.enter('a');
+    await group.enter('b');
+    await group.report('a', 2, 'a0_0');
+    const commit = (partition: string) => fixture.commit({ [partition]: 5 }, { memberId: 'a', generationId: 2 });
+    expect(await commit('orders-0')).toEqual({ 'orders-0': 'NONE' });
+    expect(await commit('orders-1')).toEqual({ 'orders-1': 'STALE_MEMBER_EPOCH' });
+    expect(await commit('store-0')).toEqual({ 'store-0': 'STALE_MEMBER_EPOCH' });
+  });
+
+  it('keeps the offsets of its topics while it has members, and expires with them afterwards', async () => {
+    const { fixture, group } = await start({ offsetsRetentionMs: 1000, offsetsRetentionCheckIntervalMs: 1000 });
+    await group.enter('a');
+    await fixture.commit({ 'orders-0': 5, 'store-0': 5 }, { memberId: 'a', generationId: 2 });
+    await fixture.clock.advance(2000);
+    expect(await fixture.committed(GROUP)).toEqual({ 'orders-0': 5 });
+    expect(await fixture.delete(GROUP)).toBe('NON_EMPTY_GROUP');
+    await group.beat('a', -1);
+    await fixture.clock.advance(1000);
+    expect(await fixture.list()).toEqual([]);
+  });
+
+  it('changes from classic to streams and back while it is empty, with its offsets', async () => {
+    const { fixture, group } = await start();
+    await fixture.commit({ 'orders-0': 5 });
+    await group.enter('a');
+    expect(await fixture.join()).toMatchObject({ error: 'INCONSISTENT_GROUP_PROTOCOL' });
+    await group.beat('a', -1);
+    const joining = fixture.join({ joinsAgainWithId: false });
+    await fixture.clock.advance(0);
+    expect(await joining).toMatchObject({ error: 'NONE' });
+    await expect(group.enter('a')).rejects.toMatchObject({ error: 'GROUP_ID_NOT_FOUND' });
+    expect(await fixture.list()).toMatchObject([{ groupType: 'classic' }]);
+    expect(await fixture.committed(GROUP)).toEqual({ 'orders-0': 5 });
+  });
+});

@@ -1,0 +1,158 @@
+import { expect, it } from 'vitest';
+import { codec } from '../../../../protocol/codec.ts';
+import { ErrorCode, type ErrorName } from '../../../../protocol/errors.ts';
+import { writeShareGroupStateRequest } from '../../../../protocol/schema/85-write-share-group-state.ts';
+import type { Decoded, Encodable, Message } from '../../../../protocol/schema/table.ts';
+import { Reader } from '../../../../protocol/wire/reader.ts';
+import { Writer } from '../../../../protocol/wire/writer.ts';
+import { ClusterPersister } from '../../../../src/broker/coordinator/share/cluster-persister.ts';
+import { SimulatedClock } from '../../../../src/common/platform/clock.ts';
+import { topicId } from '../support/consumer-fixture.ts';
+import { settled } from '../support/counters.ts';
+import { errorOf } from '../support/group-fixture.ts';
+import { imageWith } from '../support/share-image.ts';
+
+interface Sent {
+  readonly brokerId: number;
+  readonly name: string;
+  readonly body: Decoded<typeof writeShareGroupStateRequest>;
+  answer(error?: ErrorName): void;
+  fail(): void;
+}
+
+const jobs = [1, 1, 1];
+
+/** Fills in the fields that `value` does not have, and leaves out those that the message does not have. */
+function asMessage<M extends Message>(message: M, value: object): Decoded<M> {
+  const writer = new Writer();
+  codec<Message>(message, 0).encode({ ...value }, writer);
+  return codec(message, 0).decode(new Reader(writer.toBuffer()));
+}
+
+function start(coordinator: number | null = 2) {
+  const clock = new SimulatedClock();
+  const sent: Sent[] = [];
+  let image = imageWith({ jobs });
+  const moveTo = (brokerId: number): void => {
+    image = imageWith({ jobs, __share_group_state: [brokerId] });
+  };
+  if (coordinator !== null) moveTo(coordinator);
+  const send = <Req extends Message, Res extends Message>(
+    brokerId: number,
+    api: readonly [Req, Res],
+    request: Encodable<Req>,
+  ) =>
+    new Promise<Decoded<Res>>((resolve, reject) => {
+      const body = asMessage(writeShareGroupStateRequest, request);
+      const answer = (error: ErrorName = 'NONE'): void => {
+        const results = body.topics.map(({ topicId, partitions }) => ({
+          topicId,
+          partitions: partitions.map(({ partition }) => ({ partition, errorCode: ErrorCode[error] })),
+        }));
+        resolve(asMessage(api[1], { results }));
+      };
+      sent.push({ brokerId, name: api[0].name, body, answer, fail: () => reject(new Error('connection refused')) });
+    });
+  const persister = new ClusterPersister({ clock, send, image: () => image, createStateTopic: async () => moveTo(3) });
+  const key = (partition = 0, groupId = 'g') => ({ groupId, topicId: topicId('jobs'), partition });
+  const write = (offset: number, of = key(), leaderEpoch = 0) => {
+    const stateBatches = [{ firstOffset: offset, lastOffset: offset, deliveryState: 2, deliveryCount: 1 }];
+    return errorOf(
+      persister.write(of, { stateEpoch: 1, leaderEpoch, startOffset: offset, deliveryCompleteCount: 1, stateBatches }),
+    );
+  };
+  /** The requests that were sent in this time. */
+  const during = async (ms = 0): Promise<Sent[]> => {
+    await settled();
+    await clock.advance(ms);
+    return sent.splice(0);
+  };
+  return { persister, key, write, during, moveTo };
+}
+
+it('calls of one turn share a request for each group', async () => {
+  const { key, write, during } = start();
+  const results = [write(1, key(0)), write(1, key(1)), write(1, key(0, 'other'))];
+  const sent = await during();
+  expect(sent.map(({ body }) => [body.groupId, body.topics[0]?.partitions.length])).toEqual([
+    ['g', 2],
+    ['other', 1],
+  ]);
+  sent[0]!.answer();
+  sent[1]!.answer('FENCED_LEADER_EPOCH');
+  expect(await Promise.all(results)).toEqual(['NONE', 'NONE', 'FENCED_LEADER_EPOCH']);
+});
+
+it('calls for a share partition keep their order through retries, and waiting writes of one epoch become one', async () => {
+  const { persister, key, write, during } = start();
+  const results = [write(1), write(3), write(2), write(4, key(), 1), errorOf(persister.delete(key()))];
+  const seen: string[] = [];
+  for (const error of ['NOT_COORDINATOR', 'NONE', 'NONE', 'NONE', 'NONE'] as const) {
+    const [request, ...others] = await during(10);
+    expect(others).toEqual([]);
+    const { startOffset, stateBatches } = request!.body.topics[0]!.partitions[0]!;
+    seen.push(`${request!.name.slice(0, 5)} ${startOffset}: ${stateBatches.map(({ firstOffset }) => firstOffset)}`);
+    request!.answer(error);
+  }
+  expect(seen).toEqual(['Write 1: 1', 'Write 1: 1', 'Write 3: 3,2', 'Write 4: 4', 'Delet 0: ']);
+  expect(new Set(await Promise.all(results))).toEqual(new Set(['NONE']));
+});
+
+it('summaries do not delay writes, and those that wait share a request', async () => {
+  const { persister, key, write, during } = start();
+  const results = [...Array.from({ length: 1000 }, () => errorOf(persister.readSummary(key()))), write(1)];
+  for (const names of [['ReadS', 'Write'], ['ReadS']]) {
+    const sent = await during();
+    expect(sent.map(({ name }) => name.slice(0, 5))).toEqual(names);
+    for (const request of sent) request.answer();
+  }
+  expect(new Set(await Promise.all(results))).toEqual(new Set(['NONE']));
+});
+
+it('a late write for a deleted topic does not create the topic of the state', async () => {
+  const { key, write, during } = start(null);
+  const result = write(1, { ...key(), topicId: topicId('gone') });
+  expect([await during(10), await result]).toEqual([[], 'UNKNOWN_TOPIC_OR_PARTITION']);
+});
+
+it('a call leaves a silent coordinator when another takes over, and a late answer does not count', async () => {
+  const { write, during, moveTo } = start();
+  const result = write(1);
+  const [toSilent] = await during();
+  expect(await during(5000)).toEqual([]);
+  moveTo(3);
+  const [toNext] = await during(300);
+  toSilent!.answer();
+  await settled();
+  toNext!.answer('FENCED_STATE_EPOCH');
+  expect([toNext!.brokerId, await result]).toEqual([3, 'FENCED_STATE_EPOCH']);
+});
+
+it('the first call creates the topic, and waits for a coordinator whose metadata is behind', async () => {
+  const { write, during } = start(null);
+  const result = write(1);
+  (await during(10))[0]!.answer('UNKNOWN_TOPIC_OR_PARTITION');
+  (await during(10))[0]!.answer();
+  expect(await result).toBe('NONE');
+});
+
+it('a partition that does not exist is refused at once', async () => {
+  const { key, write, during } = start();
+  const result = write(1, key(9));
+  (await during())[0]!.answer('UNKNOWN_TOPIC_OR_PARTITION');
+  expect(await result).toBe('UNKNOWN_TOPIC_OR_PARTITION');
+});
+
+it('retries end before clients give up, and when the broker stops', async () => {
+  const { persister, write, during, moveTo } = start(-1);
+  const withoutLeader = write(1);
+  for (let second = 0; second < 30; second++) await during(1000);
+  expect(await withoutLeader).toBe('COORDINATOR_NOT_AVAILABLE');
+  moveTo(2);
+  const unreachable = write(2);
+  (await during())[0]!.fail();
+  await settled();
+  persister.stopRetrying();
+  expect(await unreachable).toBe('COORDINATOR_NOT_AVAILABLE');
+  expect(await during(1000)).toEqual([]);
+});

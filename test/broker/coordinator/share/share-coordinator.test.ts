@@ -1,0 +1,151 @@
+/** Single requests are compared with Apache Kafka in compat-tests/differential. These tests are about time and failures. */
+import { expect, it } from 'vitest';
+import { KafkaError } from '../../../../protocol/errors.ts';
+import { batches, records } from '../../../../protocol/records/batch.ts';
+import type { TopicPartition } from '../../../../src/broker/coordinator/runtime/partition-writer.ts';
+import type { SharePartitionKey } from '../../../../src/broker/coordinator/share/persister.ts';
+import { ShareCoordinator } from '../../../../src/broker/coordinator/share/share-coordinator.ts';
+import { Scheduler } from '../../../../src/common/async/scheduler.ts';
+import { SimulatedClock } from '../../../../src/common/platform/clock.ts';
+import { silentLogger } from '../../../../src/common/platform/logging/logger.ts';
+import { topicId } from '../support/consumer-fixture.ts';
+import { settled } from '../support/counters.ts';
+import { FakePartitionWriter } from '../support/fake-partition-writer.ts';
+import { errorOf } from '../support/group-fixture.ts';
+import { imageWith } from '../support/share-image.ts';
+
+const MINUTE_MS = 60_000;
+const busy: SharePartitionKey = { groupId: 'g', topicId: topicId('jobs'), partition: 0 };
+const idle: SharePartitionKey = { groupId: 'g', topicId: topicId('mails'), partition: 0 };
+
+class PrunedLog extends FakePartitionWriter {
+  startOffset = 0;
+
+  override logStartOffset(): number {
+    return this.startOffset;
+  }
+
+  deleteRecordsBefore(_partition: TopicPartition, offset: number): void {
+    this.startOffset = offset;
+  }
+
+  /** S for a snapshot, u for an update, x for a tombstone. */
+  get kinds(): string {
+    const all = this.log(0).batches.flatMap((bytes) => [...batches(bytes)].flatMap((batch) => [...records(batch)]));
+    const kept = all.filter(({ offset }) => offset >= this.startOffset);
+    return kept.map(({ key, value }) => (value === null ? 'x' : 'Su'[key!.readInt16BE(0)])).join('');
+  }
+}
+
+async function start(writer = new PrunedLog(), topics: Record<string, number[]> = { jobs: [1], mails: [1] }) {
+  const clock = new SimulatedClock();
+  const world = { image: imageWith(topics) };
+  const coordinator = new ShareCoordinator({
+    writer,
+    clock,
+    scheduler: new Scheduler(clock),
+    image: () => world.image,
+    logger: silentLogger,
+    numPartitions: () => 1,
+    onWritten: () => {},
+    config: {
+      updatesPerSnapshot: 3,
+      coldSnapshotIntervalMs: 5 * MINUTE_MS,
+      pruneIntervalMs: MINUTE_MS,
+      appendLingerMs: 0,
+      writeTimeoutMs: 10 * MINUTE_MS,
+      loadBufferBytes: 1 << 20,
+      compression: 'none',
+    },
+  });
+  await coordinator.elect(0, 0);
+  const acknowledge = (offset: number, key = busy) => {
+    const stateBatches = [{ firstOffset: offset, lastOffset: offset, deliveryState: 2, deliveryCount: 1 }];
+    return coordinator.write(key, {
+      stateEpoch: 1,
+      leaderEpoch: 0,
+      startOffset: 0,
+      deliveryCompleteCount: offset,
+      stateBatches,
+    });
+  };
+  return { writer, clock, world, coordinator, acknowledge };
+}
+
+const acknowledgedUpTo = (lastOffset: number) => ({
+  stateEpoch: 1,
+  startOffset: 0,
+  stateBatches: [{ firstOffset: 1, lastOffset, deliveryState: 2, deliveryCount: 1 }],
+});
+
+it('old records are deleted up to the oldest snapshot in use, and the next coordinator has the same state', async () => {
+  const { writer, clock, coordinator, acknowledge } = await start();
+  await coordinator.initialize(busy, 1, 0);
+  await coordinator.initialize(idle, 1, 7);
+  await clock.advance(MINUTE_MS);
+  for (let offset = 1; offset <= 9; offset++) await acknowledge(offset);
+  expect(writer.kinds).toBe('SSuuuSuuuSu');
+  await clock.advance(MINUTE_MS);
+  expect(writer.kinds).toBe('SuuuSuuuSu');
+  expect(await (await start(writer)).coordinator.read(busy, 0)).toEqual(acknowledgedUpTo(9));
+  // The idle partition gets a new snapshot, and no longer holds the others' records.
+  await clock.advance(4 * MINUTE_MS);
+  expect(writer.kinds).toBe('SuS');
+  const next = (await start(writer)).coordinator;
+  expect(await next.read(busy, 0)).toEqual(acknowledgedUpTo(9));
+  expect(await next.read(idle, 0)).toEqual({ stateEpoch: 1, startOffset: 7, stateBatches: [] });
+});
+
+it('nothing is written while all share partitions are idle', async () => {
+  const { writer, clock, coordinator } = await start();
+  await coordinator.initialize(idle, 1, 0);
+  await clock.advance(60 * MINUTE_MS);
+  expect(writer.log(0).logEndOffset).toBe(2);
+});
+
+it('records stay until the snapshot that replaces them is committed', async () => {
+  const { writer, clock, coordinator, acknowledge } = await start();
+  await coordinator.initialize(busy, 1, 0);
+  for (const offset of [1, 2, 3]) await acknowledge(offset);
+  writer.commitsAtOnce = false;
+  const written = acknowledge(4);
+  await clock.advance(2 * MINUTE_MS);
+  expect(writer.kinds).toBe('SuuuS');
+  writer.commit(0);
+  await written;
+  await settled();
+  expect(writer.kinds).toBe('S');
+});
+
+it('a read shows nothing that is not committed, and a lost write leaves no trace', async () => {
+  const { writer, coordinator, acknowledge } = await start();
+  await coordinator.initialize(busy, 1, 0);
+  await acknowledge(1);
+  writer.holdsAppends = true;
+  const [written, read] = [errorOf(acknowledge(2)), errorOf(coordinator.read(busy, 0))];
+  await settled();
+  writer.failNext(new KafkaError('NOT_LEADER_OR_FOLLOWER', 'another broker leads'));
+  expect([await written, await read]).toEqual(['NOT_COORDINATOR', 'NOT_COORDINATOR']);
+  expect(await coordinator.read(busy, 0)).toEqual(acknowledgedUpTo(1));
+});
+
+it('a leader stays fenced with the next coordinator', async () => {
+  const { writer, coordinator } = await start();
+  await coordinator.initialize(busy, 1, 0);
+  await coordinator.read(busy, 1);
+  expect(await errorOf((await start(writer)).acknowledge(1))).toBe('FENCED_LEADER_EPOCH');
+});
+
+it('the state of a deleted topic is removed, also if no coordinator saw the deletion', async () => {
+  const { writer, world, coordinator } = await start();
+  await coordinator.initialize(busy, 1, 0);
+  await coordinator.initialize(idle, 1, 0);
+  const before = world.image.topicsByName.get('jobs')!;
+  world.image = imageWith({ mails: [1] });
+  await coordinator.topicsChanged([{ before, after: null }]);
+  expect(writer.kinds).toBe('SSx');
+  expect(await errorOf(coordinator.readSummary(busy))).toBe('UNKNOWN_TOPIC_OR_PARTITION');
+  const next = await start(writer, {});
+  await next.clock.advance(MINUTE_MS);
+  expect(await next.coordinator.summary()).toEqual([{ partition: 0, states: [], logStartOffset: 4 }]);
+});

@@ -1,0 +1,30 @@
+import type { Persister, SharePartitionKey, StateSummary } from '../../../../src/broker/coordinator/share/persister.ts';
+
+/** Notes what a group coordinator asks of the share coordinators. */
+export class FakePersister implements Persister {
+  /** "initialize TOPIC-0 in 2 at -1" and "delete TOPIC-0". */
+  readonly calls: string[] = [];
+  /** Decides how a call ends. */
+  answer: (key: SharePartitionKey) => Promise<void> = async () => {};
+
+  initialize(key: SharePartitionKey, stateEpoch: number, startOffset: number): Promise<void> {
+    this.calls.push(`initialize ${key.topicId}-${key.partition} in ${stateEpoch} at ${startOffset}`);
+    return this.answer(key);
+  }
+
+  delete(key: SharePartitionKey): Promise<void> {
+    this.calls.push(`delete ${key.topicId}-${key.partition}`);
+    return this.answer(key);
+  }
+
+  async readSummary(_key: SharePartitionKey): Promise<StateSummary> {
+    return { stateEpoch: 0, leaderEpoch: 0, startOffset: -1, deliveryCompleteCount: -1 };
+  }
+
+  read = unexpected;
+  write = unexpected;
+}
+
+function unexpected(): never {
+  throw new Error('a group coordinator does not call this');
+}

@@ -1,0 +1,152 @@
+import { type ErrorName, toKafkaError } from '../../../../protocol/errors.ts';
+import type { Timer } from '../../../../src/common/platform/clock.ts';
+import type { Random } from '../../../../src/common/platform/random.ts';
+import type { ConsumerFixture } from './consumer-fixture.ts';
+import type { Answer, Protocol, Sender } from './simulated-protocols.ts';
+
+const SESSION_MS = 45_000;
+const RETRY_MS = 100;
+/** The member has to join again, without partitions. */
+const FENCED: ReadonlySet<ErrorName> = new Set(['FENCED_MEMBER_EPOCH', 'UNKNOWN_MEMBER_ID', 'GROUP_ID_NOT_FOUND']);
+
+export interface Troubles {
+  /** The share of answers that get lost. */
+  lostAnswers: number;
+  /** The longest time that a consumer needs to give up partitions. */
+  revocationMs: number;
+}
+
+/** What all members of a run share. */
+export interface World {
+  readonly fixture: ConsumerFixture;
+  readonly protocol: Protocol;
+  readonly random: Random;
+  readonly troubles: Troubles;
+  /** Called when a member has taken partitions. */
+  onChange(): void;
+}
+
+/** A member as the Java consumer behaves, also inside Kafka Streams: it gives up partitions first, then takes new ones, and reports both. */
+export class SimulatedConsumer {
+  readonly sender: Sender;
+  /** The items of its protocol. */
+  readonly owned = new Set<string>();
+  isAlive = true;
+  /** A planted bug: it reports that it gave up partitions, but reads on. */
+  keepsPartitions = false;
+  readonly #fixture: ConsumerFixture;
+  readonly #protocol: Protocol;
+  readonly #random: Random;
+  readonly #troubles: Troubles;
+  readonly #onChange: () => void;
+  #epoch = 0;
+  #assigned: readonly string[] = [];
+  #isRevoking = false;
+  #sendsAll = true;
+  #heardMs: number;
+  #timer: Timer | undefined;
+
+  constructor(sender: Sender, { fixture, protocol, random, troubles, onChange }: World) {
+    this.sender = sender;
+    this.#protocol = protocol;
+    this.#fixture = fixture;
+    this.#random = random;
+    this.#troubles = troubles;
+    this.#onChange = onChange;
+    this.#heardMs = fixture.clock.monotonic();
+    this.#beatAfter(0);
+  }
+
+  /** Whether the broker still counts on this member. */
+  get isInSession(): boolean {
+    return this.isAlive && this.#fixture.clock.monotonic() - this.#heardMs < SESSION_MS;
+  }
+
+  die(): void {
+    this.isAlive = false;
+    this.owned.clear();
+    this.#timer?.cancel();
+  }
+
+  /** @param leavingEpoch −2 if a static member will come back */
+  async leave(leavingEpoch = -1): Promise<void> {
+    const epoch = this.#epoch;
+    this.die();
+    if (epoch > 0) await this.#protocol.beat(this.#fixture, this.sender, leavingEpoch, null).catch(() => {});
+  }
+
+  #beatAfter(delayMs: number): void {
+    this.#timer?.cancel();
+    this.#timer = this.#fixture.clock.after(delayMs, () => void this.#beat());
+  }
+
+  async #beat(): Promise<void> {
+    const sentMs = this.#fixture.clock.monotonic();
+    const reported = this.keepsPartitions ? this.#assigned : this.owned;
+    let answer: Answer;
+    try {
+      answer = await this.#protocol.beat(this.#fixture, this.sender, this.#epoch, this.#sendsAll ? reported : null);
+    } catch (failure) {
+      if (this.isAlive) this.#refused(toKafkaError(failure).error);
+      return;
+    }
+    if (!this.isAlive) return;
+    this.#heardMs = sentMs;
+    if (this.#random.float() < this.#troubles.lostAnswers) {
+      // Java sends all fields after a timeout. librdkafka repeats the request as it was.
+      this.#sendsAll ||= this.#random.float() < 0.5;
+      this.#beatAfter(RETRY_MS);
+      return;
+    }
+    this.#sendsAll = false;
+    this.#epoch = answer.memberEpoch;
+    this.#beatAfter(answer.heartbeatIntervalMs);
+    if (answer.assigned === null) return;
+    this.#assigned = answer.assigned;
+    this.#promote();
+    this.#reconcile();
+  }
+
+  /** Kafka Streams turns a standby task into an active one in one step. */
+  #promote(): void {
+    const promoted = this.#assigned.filter((item) => item.startsWith('a') && this.owned.has(`s${item.slice(1)}`));
+    if (promoted.length === 0) return;
+    for (const item of promoted) this.owned.add(item).delete(`s${item.slice(1)}`);
+    this.#onChange();
+    this.#sendsAll = true;
+  }
+
+  #refused(error: ErrorName): void {
+    if (FENCED.has(error)) {
+      this.owned.clear();
+      this.#assigned = [];
+      this.#epoch = 0;
+    }
+    this.#sendsAll = true;
+    this.#beatAfter(RETRY_MS);
+  }
+
+  #reconcile(): void {
+    if (this.#isRevoking) return;
+    const revoked = [...this.owned].filter((partition) => !this.#assigned.includes(partition));
+    if (revoked.length === 0) {
+      if (this.owned.size < this.#assigned.length) this.#take();
+      return;
+    }
+    this.#isRevoking = true;
+    this.#fixture.clock.after(Math.floor(this.#random.float() * this.#troubles.revocationMs), () => {
+      this.#isRevoking = false;
+      if (!this.isAlive) return;
+      if (!this.keepsPartitions) for (const partition of revoked) this.owned.delete(partition);
+      this.#take();
+    });
+  }
+
+  /** Takes new partitions, and reports what it has now. */
+  #take(): void {
+    for (const partition of this.#assigned) this.owned.add(partition);
+    this.#onChange();
+    this.#sendsAll = true;
+    this.#beatAfter(0);
+  }
+}

@@ -1,0 +1,103 @@
+/** The types of groups whose members `SimulatedConsumer` plays. */
+import type { GroupCoordinatorConfig } from '../../../../src/broker/coordinator/group/config.ts';
+import { type ConsumerFixture, parsePartitions, textOf } from './consumer-fixture.ts';
+import { GROUP } from './group-fixture.ts';
+import { internal, reportOf, StreamsMembers, tasksOf, topologyOf, withGroupConfigs } from './streams-fixture.ts';
+
+export interface Sender {
+  readonly memberId: string;
+  readonly instanceId: string | null;
+  readonly processId: string;
+}
+
+export interface Answer {
+  readonly memberEpoch: number;
+  readonly heartbeatIntervalMs: number;
+  /** Null if it has not changed. */
+  readonly assigned: readonly string[] | null;
+}
+
+/** The numbers of partitions. `store` is the changelog of the streams group's tasks for `orders`. */
+export type Topics = Record<'orders' | 'payments' | 'store', number>;
+
+/** Members own items: partitions or tasks. */
+export interface Protocol {
+  readonly config: Partial<GroupCoordinatorConfig>;
+  /** @param owned null for a heartbeat that reports nothing */
+  beat(fixture: ConsumerFixture, sender: Sender, epoch: number, owned: Iterable<string> | null): Promise<Answer>;
+  describe(fixture: ConsumerFixture): Promise<{ readonly groupState: string; readonly members: readonly unknown[] }>;
+  /** What nobody else may claim while the member has the item. */
+  claimsOf(sender: Sender, item: string): string[];
+  /** The items of all members of a stable group together. */
+  allItems(topics: Topics, members: readonly Sender[]): string[];
+  /** Changes a config of the group. */
+  reconfigure(choice: number): void;
+}
+
+const numbered = (prefix: string, count: number): string[] => Array.from({ length: count }, (_, i) => `${prefix}${i}`);
+
+/** Items are "orders-0" and so on. */
+export function consumerProtocol(): Protocol {
+  const configs = { 'consumer.assignment.interval.ms': 0 };
+  return {
+    config: withGroupConfigs(configs),
+    async beat(fixture, { memberId, instanceId }, epoch, owned) {
+      const byTopic = new Map<string, string[]>();
+      for (const name of owned ?? []) {
+        const [topic, partition] = name.split('-');
+        byTopic.set(topic!, [...(byTopic.get(topic!) ?? [topic!]), partition!]);
+      }
+      const topicPartitions = parsePartitions(Array.from(byTopic.values(), (words) => words.join(' ')).join(', '));
+      const report = owned && {
+        rebalanceTimeoutMs: 60_000,
+        subscribedTopicNames: ['orders', 'payments'],
+        topicPartitions,
+      };
+      const answer = await fixture.beat(memberId, epoch, { instanceId, ...report });
+      const assigned = answer.assignment?.topicPartitions.flatMap(({ topicId, partitions }) =>
+        partitions.map((partition) => `${textOf([{ topicId, partitions: [] }])}-${partition}`),
+      );
+      return { ...answer, assigned: assigned ?? null };
+    },
+    describe: ({ coordinator }) => coordinator.describeConsumerGroup(GROUP),
+    claimsOf: (_sender, item) => [item],
+    allItems: ({ orders, payments }) => [...numbered('orders-', orders), ...numbered('payments-', payments)],
+    reconfigure(choice) {
+      configs['consumer.assignment.interval.ms'] = choice * 1000;
+    },
+  };
+}
+
+const TOPOLOGY = topologyOf(
+  { sourceTopics: ['orders'], stateChangelogTopics: [internal('store')] },
+  { sourceTopics: ['payments'] },
+);
+
+/** Items are tasks, as `reportOf` takes them. */
+export function streamsProtocol(): Protocol {
+  const configs = { 'streams.num.standby.replicas': 1, 'streams.initial.rebalance.delay.ms': 0 };
+  return {
+    config: withGroupConfigs(configs),
+    async beat(fixture, { memberId, instanceId, processId }, epoch, owned) {
+      const first = epoch === 0 ? { rebalanceTimeoutMs: 60_000, topology: TOPOLOGY, processId } : null;
+      const request = { instanceId, ...first, ...(owned && reportOf(owned)) };
+      const answer = await new StreamsMembers(fixture).beat(memberId, epoch, request);
+      return { ...answer, assigned: tasksOf(answer) };
+    },
+    describe: ({ coordinator }) => coordinator.describeStreamsGroup(GROUP),
+    claimsOf({ processId }, item) {
+      const directory = `the state of task ${item.slice(1)} in ${processId}`;
+      return item.startsWith('a') ? [item, directory] : [directory];
+    },
+    allItems({ orders, payments }, members) {
+      const numProcesses = new Set(members.map(({ processId }) => processId)).size;
+      const length = Math.min(configs['streams.num.standby.replicas'], numProcesses - 1);
+      const standbys = Array.from({ length }, () => numbered('s0_', orders));
+      return [...numbered('a0_', orders), ...numbered('a1_', payments), ...standbys.flat()];
+    },
+    reconfigure(choice) {
+      configs['streams.num.standby.replicas'] = choice;
+      configs['streams.initial.rebalance.delay.ms'] = choice * 1000;
+    },
+  };
+}

@@ -1,0 +1,120 @@
+import type { GroupCoordinatorConfig, GroupNumber } from '../../../../src/broker/coordinator/group/config.ts';
+import { DEFAULT_GROUP_COORDINATOR_CONFIG } from '../../../../src/broker/coordinator/group/config.ts';
+import type { StreamsHeartbeat } from '../../../../src/broker/coordinator/group/streams/request.ts';
+import type {
+  InternalTopic,
+  Subtopology,
+  Topology,
+} from '../../../../src/broker/coordinator/group/streams/topology.ts';
+import type { ConsumerFixture } from './consumer-fixture.ts';
+import { GROUP } from './group-fixture.ts';
+
+export function internal(name: string, partitions = 0): InternalTopic {
+  return { name, partitions, replicationFactor: 0, topicConfigs: [] };
+}
+
+/** Subtopologies get the ids 0, 1, and so on. */
+export function topologyOf(...subtopologies: Partial<Subtopology>[]): Topology {
+  const empty = {
+    sourceTopics: [],
+    sourceTopicRegex: [],
+    stateChangelogTopics: [],
+    repartitionSinkTopics: [],
+    repartitionSourceTopics: [],
+    copartitionGroups: [],
+  };
+  return { epoch: 0, subtopologies: subtopologies.map((each, i) => ({ subtopologyId: `${i}`, ...empty, ...each })) };
+}
+
+/** Reads `orders`, and keeps its state in `store`. */
+export const STATEFUL = topologyOf({ sourceTopics: ['orders'], stateChangelogTopics: [internal('store')] });
+
+/** The broker's config with these configs of groups. They may be changed later. */
+export function withGroupConfigs(configs: Partial<Record<GroupNumber, number>>): Partial<GroupCoordinatorConfig> {
+  return {
+    groupNumber: (groupId, name) => configs[name] ?? DEFAULT_GROUP_COORDINATOR_CONFIG.groupNumber(groupId, name),
+  };
+}
+
+/** Tasks are written as "a0_1" (active, subtopology 0, partition 1) and "s0_1" (standby). */
+export function reportOf(tasks: Iterable<string>) {
+  const ofRole = (role: string) =>
+    [...tasks]
+      .filter((task) => task.startsWith(role))
+      .map((task) => task.slice(1).split('_'))
+      .map(([subtopologyId, partition]) => ({ subtopologyId: subtopologyId!, partitions: [Number(partition)] }));
+  return { activeTasks: merged(ofRole('a')), standbyTasks: merged(ofRole('s')), warmupTasks: [] };
+}
+
+function merged(tasks: readonly { subtopologyId: string; partitions: number[] }[]) {
+  return [...new Set(tasks.map(({ subtopologyId }) => subtopologyId))].map((subtopologyId) => ({
+    subtopologyId,
+    partitions: tasks.flatMap((each) => (each.subtopologyId === subtopologyId ? each.partitions : [])),
+  }));
+}
+
+type TaskList = readonly {
+  readonly subtopologyId?: string | undefined;
+  readonly partitions?: readonly number[] | undefined;
+}[];
+
+/** See `reportOf`. Null if the answer has no tasks. */
+export function tasksOf(answer: {
+  readonly activeTasks?: TaskList | null | undefined;
+  readonly standbyTasks?: TaskList | null | undefined;
+}): string[] | null {
+  const named = (role: string, list: TaskList) =>
+    list.flatMap(({ subtopologyId, partitions = [] }) => partitions.map((each) => `${role}${subtopologyId}_${each}`));
+  const { activeTasks, standbyTasks } = answer;
+  return activeTasks && standbyTasks ? [...named('a', activeTasks), ...named('s', standbyTasks)] : null;
+}
+
+/** Sends the heartbeats of a streams group's members. Each member is its own process, unless it names one. */
+export class StreamsMembers {
+  readonly #fixture: ConsumerFixture;
+
+  constructor(fixture: ConsumerFixture) {
+    this.#fixture = fixture;
+  }
+
+  async beat(memberId: string, memberEpoch: number, request: Partial<StreamsHeartbeat> = {}) {
+    const heartbeat: StreamsHeartbeat = {
+      groupId: GROUP,
+      memberId,
+      memberEpoch,
+      endpointInformationEpoch: 0,
+      instanceId: null,
+      rackId: null,
+      rebalanceTimeoutMs: -1,
+      topology: null,
+      activeTasks: null,
+      standbyTasks: null,
+      warmupTasks: null,
+      processId: null,
+      userEndpoint: null,
+      clientTags: null,
+      taskOffsets: null,
+      taskEndOffsets: null,
+      shutdownApplication: false,
+      ...request,
+    };
+    const client = { clientId: 'client', clientHost: '/127.0.0.1', knowsMissingTags: true };
+    const { answer } = await this.#fixture.coordinator.streamsHeartbeat(heartbeat, client);
+    return { ...answer, tasks: tasksOf(answer)?.join(' ') ?? null };
+  }
+
+  /** Joins, or joins again. */
+  enter(memberId: string, request: Partial<StreamsHeartbeat> = {}) {
+    const first = { rebalanceTimeoutMs: 60_000, topology: STATEFUL, processId: memberId, ...reportOf([]) };
+    return this.beat(memberId, 0, { ...first, ...request });
+  }
+
+  /** @param tasks "a0_0 s0_1" */
+  report(memberId: string, memberEpoch: number, tasks: string) {
+    return this.beat(memberId, memberEpoch, reportOf(tasks.split(' ')));
+  }
+
+  describe() {
+    return this.#fixture.coordinator.describeStreamsGroup(GROUP);
+  }
+}

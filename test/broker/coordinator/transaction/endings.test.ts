@@ -1,0 +1,181 @@
+import { describe, expect, it } from 'vitest';
+import { KafkaError } from '../../../../protocol/errors.ts';
+import { outcome, settled } from '../support/counters.ts';
+import { errorOf } from '../support/group-fixture.ts';
+import { ID, ORDERS, TransactionFixture } from '../support/transaction-fixture.ts';
+
+const OFFSETS = { topic: '__consumer_offsets', partition: 3 };
+
+/** A producer with an open transaction. */
+async function open(fixture: TransactionFixture, partitions = ORDERS) {
+  const producer = await fixture.init();
+  await fixture.add(producer, partitions);
+  return producer;
+}
+
+describe('the end of a transaction', () => {
+  it('writes a marker to all partitions after the decision, and then the last record', async () => {
+    const fixture = await TransactionFixture.elected();
+    fixture.markers.holds = true;
+    const next = await fixture.end(await open(fixture, [...ORDERS, OFFSETS]), true);
+    expect(next).toEqual({ producerId: 1000, producerEpoch: 1 });
+    expect(fixture.markers.written).toEqual([
+      {
+        ...{ producerId: 1000, producerEpoch: 1, coordinatorEpoch: 5, committed: true, transactionVersion: 2 },
+        partitions: [...ORDERS, OFFSETS],
+      },
+    ]);
+    expect(fixture.states().at(-1)).toBe('PREPARE_COMMIT');
+    fixture.markers.release();
+    await settled();
+    expect(fixture.states()).toEqual(['EMPTY', 'ONGOING', 'PREPARE_COMMIT', 'COMPLETE_COMMIT']);
+  });
+
+  it('is repeated for the partitions that did not write the marker', async () => {
+    const fixture = await TransactionFixture.elected();
+    fixture.markers.refusals.set(OFFSETS.topic, 'NOT_LEADER_OR_FOLLOWER');
+    await fixture.end(await open(fixture, [...ORDERS, OFFSETS]), true);
+    await settled();
+    expect(await fixture.coordinator.describe(ID)).toMatchObject({
+      transactionState: 'PrepareCommit',
+      partitions: [OFFSETS],
+    });
+    fixture.markers.refusals.clear();
+    await fixture.clock.advance(10);
+    expect(fixture.markers.written.map(({ partitions }) => partitions.length)).toEqual([3, 1]);
+    expect(fixture.states().at(-1)).toBe('COMPLETE_COMMIT');
+  });
+
+  it('waits for unreachable leaders and for partitions without one, and is named in the log when that takes long', async () => {
+    const fixture = await TransactionFixture.elected();
+    fixture.markers.holds = true;
+    fixture.markers.leaders.set(OFFSETS.topic, -1);
+    await fixture.end(await open(fixture, [...ORDERS, OFFSETS]), false);
+    fixture.markers.held.shift()!.fail(new Error('unreachable'));
+    fixture.markers.holds = false;
+    await fixture.clock.advance(29_000);
+    expect(fixture.lines).toEqual([]);
+    await fixture.clock.advance(60_000);
+    expect(fixture.lines).toEqual([expect.stringContaining('the markers of a transaction cannot be written')]);
+    fixture.markers.leaders.clear();
+    await fixture.clock.advance(1000);
+    expect(fixture.markers.written.map(({ partitions }) => partitions.length)).toEqual([2, 2, 1]);
+    expect(fixture.states().at(-1)).toBe('COMPLETE_ABORT');
+  });
+
+  it('needs no marker in a partition that was deleted', async () => {
+    const fixture = await TransactionFixture.elected();
+    fixture.markers.leaders.set('orders', undefined);
+    await fixture.end(await open(fixture), true);
+    await settled();
+    expect(fixture.markers.written).toEqual([]);
+    expect(fixture.states().at(-1)).toBe('COMPLETE_COMMIT');
+  });
+
+  it.each(['INVALID_PRODUCER_EPOCH', 'TRANSACTION_COORDINATOR_FENCED'] as const)(
+    'gives the id another producer id after %s, since the log has later transactions than the coordinator',
+    async (error) => {
+      const fixture = await TransactionFixture.elected();
+      fixture.markers.refusals.set('orders', error);
+      const late = await fixture.end(await open(fixture, [...ORDERS, OFFSETS]), true);
+      await settled();
+      expect(fixture.states().at(-1)).toBe('COMPLETE_COMMIT');
+      expect(fixture.lines).toEqual([expect.stringContaining('lost')]);
+      expect(await errorOf(fixture.add(late))).toBe('INVALID_PRODUCER_ID_MAPPING');
+      expect(await fixture.init()).toEqual({ producerId: 1001, producerEpoch: 1 });
+    },
+  );
+
+  it('writes its last record again if the append failed', async () => {
+    const fixture = await TransactionFixture.elected();
+    fixture.markers.holds = true;
+    await fixture.end(await open(fixture), true);
+    fixture.writer.nextFailure = new KafkaError('NOT_ENOUGH_REPLICAS', 'too few');
+    fixture.markers.release();
+    await settled();
+    expect(fixture.states().at(-1)).toBe('PREPARE_COMMIT');
+    await fixture.clock.advance(10);
+    expect(fixture.states().at(-1)).toBe('COMPLETE_COMMIT');
+    expect(fixture.markers.written).toHaveLength(1);
+  });
+});
+
+describe('the next transaction', () => {
+  it('begins as soon as the markers are written', async () => {
+    const fixture = await TransactionFixture.elected();
+    fixture.markers.holds = true;
+    const next = await fixture.end(await open(fixture), true);
+    const added = fixture.add(next);
+    expect(await outcome(added)).toBe('pending');
+    fixture.markers.release();
+    expect(await outcome(added)).toBe(undefined);
+    expect(fixture.states().slice(-2)).toEqual(['COMPLETE_COMMIT', 'ONGOING']);
+  });
+
+  it('is refused after add.partitions.to.txn.retry.backoff.max.ms, since a client may have given up', async () => {
+    const fixture = await TransactionFixture.elected();
+    fixture.markers.holds = true;
+    const producer = await open(fixture);
+    const next = await fixture.end(producer, true);
+    const waiting = [fixture.add(next), fixture.end(producer, true), fixture.init(next)].map(errorOf);
+    await settled();
+    await fixture.clock.advance(99);
+    expect(await outcome(Promise.race(waiting))).toBe('pending');
+    await fixture.clock.advance(1);
+    expect(await Promise.all(waiting)).toEqual(Array(3).fill('CONCURRENT_TRANSACTIONS'));
+  });
+});
+
+describe('a failover', () => {
+  it('ends the transactions that were decided, in the epoch of the new coordinator', async () => {
+    const fixture = await TransactionFixture.elected();
+    fixture.markers.holds = true;
+    const next = await fixture.end(await open(fixture), true);
+    const successor = await fixture.failover();
+    await settled();
+    expect(successor.markers.written).toMatchObject([{ committed: true, producerEpoch: 1, coordinatorEpoch: 6 }]);
+    expect(successor.states().at(-1)).toBe('COMPLETE_COMMIT');
+    fixture.markers.release();
+    await settled();
+    expect(successor.states().filter((state) => state === 'COMPLETE_COMMIT')).toHaveLength(1);
+    await successor.add(next);
+  });
+
+  it('leaves an open transaction open', async () => {
+    const fixture = await TransactionFixture.elected();
+    const producer = await open(fixture);
+    const successor = await fixture.failover();
+    expect(await successor.end(producer, true)).toEqual({ producerId: 1000, producerEpoch: 1 });
+    expect(successor.markers.written).toMatchObject([{ partitions: ORDERS }]);
+  });
+
+  it('sends no marker before the decision is committed', async () => {
+    const fixture = await TransactionFixture.elected();
+    const producer = await open(fixture);
+    fixture.writer.commitsAtOnce = false;
+    const ending = fixture.end(producer, true);
+    ending.catch(() => {});
+    await settled();
+    const successor = await fixture.failover();
+    await settled();
+    expect([...fixture.markers.written, ...successor.markers.written]).toEqual([]);
+    fixture.writer.commitsAtOnce = true;
+    fixture.writer.commit(0);
+    await settled();
+    expect(successor.markers.written).toHaveLength(1);
+  });
+});
+
+it('a decision that is committed only after the request timed out still ends the transaction', async () => {
+  const fixture = await TransactionFixture.elected();
+  const producer = await open(fixture);
+  fixture.writer.commitsAtOnce = false;
+  const ending = errorOf(fixture.end(producer, true));
+  await fixture.clock.advance(70_000);
+  expect(await ending).toBe('COORDINATOR_NOT_AVAILABLE');
+  expect(fixture.markers.written).toEqual([]);
+  fixture.writer.commitsAtOnce = true;
+  fixture.writer.commit(0);
+  await settled();
+  expect(fixture.states().at(-1)).toBe('COMPLETE_COMMIT');
+});

@@ -1,0 +1,62 @@
+/** The tables that are derived from the handlers, held against Apache Kafka's own list of APIs (`ApiKeys`). */
+import { readFileSync } from 'node:fs';
+import { expect, it } from 'vitest';
+import { brokerHandlers, controllerHandlers, isForwardable } from '../../../src/broker/handlers/table.ts';
+import { servedApis } from '../../../src/broker/node/requests/dispatcher.ts';
+
+interface KafkaApi {
+  readonly apiKey: number;
+  readonly name: string;
+  readonly listeners: readonly string[];
+  readonly forwardable: boolean;
+}
+
+interface KafkaMessage {
+  readonly name: string;
+  readonly low: number;
+  readonly high: number;
+  readonly latestVersionUnstable?: boolean;
+}
+
+function golden<T>(file: string): readonly T[] {
+  return JSON.parse(readFileSync(new URL(`../../golden/${file}`, import.meta.url), 'utf8'));
+}
+
+const apis = golden<KafkaApi>('apis.json');
+const served = { broker: servedApis(brokerHandlers), controller: servedApis(controllerHandlers) };
+const servedKeys = new Set([...served.broker, ...served.controller].map(({ apiKey }) => apiKey));
+const servedByUs = apis.filter(({ apiKey }) => servedKeys.has(apiKey));
+
+it.each(['broker', 'controller'] as const)('a %s listener serves what it serves in Apache Kafka', (listener) => {
+  const names = new Map(apis.map(({ apiKey, name }) => [apiKey, name]));
+  const expected = servedByUs.filter(({ listeners }) => listeners.includes(listener)).map(({ name }) => name);
+  const differences = {
+    // Samsa's brokers send each other the requests of their HTTP users.
+    broker: { more: ['Envelope'], less: [] },
+    // Apache Kafka's controller advertises it, but refuses every request.
+    controller: { more: [], less: ['DescribeDelegationToken'] },
+  }[listener];
+  const actual = served[listener].map(({ apiKey }) => names.get(apiKey)!);
+  expect(actual.filter((name) => !expected.includes(name))).toEqual(differences.more);
+  expect(expected.filter((name) => !actual.includes(name))).toEqual(differences.less);
+  expect(new Set(actual).size).toBe(actual.length);
+});
+
+it('envelopes to the controller may contain what Apache Kafka forwards', () => {
+  const forwardable = servedByUs.filter(({ apiKey }) => isForwardable(apiKey, 'controller'));
+  expect(forwardable.map(({ name }) => name)).toEqual(
+    servedByUs.filter((api) => api.forwardable).map(({ name }) => name),
+  );
+});
+
+it('every API is served in the versions of Apache Kafka', () => {
+  const messages = new Map(golden<KafkaMessage>('messages.index.json').map((message) => [message.name, message]));
+  for (const { apiKey, name } of servedByUs) {
+    const { low, high, latestVersionUnstable } = messages.get(`${name}Request`)!;
+    // KAFKA-18659: librdkafka needs Produce from version 0 on.
+    const versions = { minVersion: name === 'Produce' ? 0 : low, maxVersion: latestVersionUnstable ? high - 1 : high };
+    for (const api of [...served.broker, ...served.controller].filter((each) => each.apiKey === apiKey)) {
+      expect(api, name).toMatchObject(versions);
+    }
+  }
+});

@@ -1,0 +1,151 @@
+import { describe, expect, it } from 'vitest';
+import { buildBatch } from '../../../protocol/records/builder.ts';
+import { LogManager } from '../../../src/broker/log/directories/log-manager.ts';
+import { defaultLogConfig, type LogConfig } from '../../../src/broker/log/log-config.ts';
+import { SimulatedClock } from '../../../src/common/platform/clock.ts';
+import { type FileOperation, MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
+import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
+import { seededRandom } from '../../../src/common/platform/random.ts';
+import { NOW } from './fixture.ts';
+
+const TOPIC_ID = 'AAAAAAAAAAAAAAAAAAAAAQ';
+/** Enough to be flushed together. */
+const MANY = 50;
+const SEEDS = [1, 2, 3, 4, 5];
+
+describe.each([
+  ['a few logs', 3],
+  ['many logs', MANY],
+])('a clean stop with new records in %s', (_, count) => {
+  it.each(SEEDS)('keeps everything when the power fails right after it (seed %i)', async (seed) => {
+    const disk = new Disk(seed);
+    let logs = await disk.start();
+    await fill(logs, count, 1);
+    await logs.close();
+    disk.fs.crash();
+    logs = await disk.start();
+    expect(logs.directories().map(({ wasCleanlyClosed }) => wasCleanlyClosed)).toEqual([true]);
+    await expectRecords(logs, count, 1);
+    // A second epoch replaces the file with the epochs.
+    await fill(logs, count, 2);
+    await logs.close();
+    disk.fs.crash();
+    logs = await disk.start();
+    await expectRecords(logs, count, 2);
+    await logs.close();
+  });
+
+  it.each(SEEDS)(
+    'loses nothing flushed when the power fails at any step of it (seed %i)',
+    { tags: 'long' },
+    async (seed) => {
+      // Two records fill a segment. A start takes the epochs of the first segment from their file.
+      const config = { ...defaultLogConfig, segmentBytes: 150 };
+      const filled = async (disk: Disk): Promise<LogManager> => {
+        const logs = await disk.start(config);
+        await fill(logs, count, 1, true);
+        await fill(logs, count, 2, true);
+        await fill(logs, count, 3, true);
+        await logs.checkpointOffsets();
+        await fill(logs, count, 4);
+        return logs;
+      };
+      // Together the seeds take each of the last steps.
+      const whole = new Disk(seed);
+      const logs = await filled(whole);
+      const before = whole.fs.mutations;
+      await logs.close();
+      const steps = whole.fs.mutations - before;
+      for (let step = steps - seed; step > 0; step -= step > steps - 30 ? SEEDS.length : Math.ceil(steps / 3)) {
+        const disk = new Disk(seed * 1000 + step);
+        const cut = await filled(disk);
+        disk.fs.powerOffAfter(step);
+        await cut.close().catch(() => {});
+        disk.fs.crash();
+        const again = await disk.start(config);
+        expect([...again.all()]).toHaveLength(count);
+        for (const log of again.all()) {
+          expect(log.logEndOffset).toBeGreaterThanOrEqual(3);
+          expect([log.epochForOffset(0), log.epochForOffset(1)]).toEqual([1, 2]);
+        }
+        await again.close();
+      }
+    },
+  );
+});
+
+it('a stop writes nothing for logs without new records, although each start begins a leader epoch', async () => {
+  const written: FileOperation[] = [];
+  const disk = new Disk(1, (operation) => void written.push(operation));
+  let logs = await disk.start();
+  await fill(logs, MANY, 1);
+  await logs.close();
+  const writesOfStop = async (): Promise<number> => {
+    logs = await disk.start();
+    for (const log of logs.all()) log.beginEpoch(5, 'leader');
+    written.length = 0;
+    await logs.close();
+    return written.length;
+  };
+  // The checkpoints and the marker.
+  expect(await writesOfStop()).toBeLessThan(20);
+  expect(await writesOfStop()).toBeLessThan(20);
+});
+
+it('a disk that fails when the logs are flushed together is not marked as cleanly closed', async () => {
+  const disk = new Disk(1);
+  let logs = await disk.start();
+  await fill(logs, MANY, 1);
+  const repair = disk.fs.inject({ operation: 'sync', path: /^\/data$/, code: 'EIO' });
+  await logs.close();
+  repair();
+  logs = await disk.start();
+  expect(logs.directories().map(({ wasCleanlyClosed }) => wasCleanlyClosed)).toEqual([false]);
+  await logs.close();
+});
+
+class Disk {
+  readonly fs: MemoryFileSystem;
+  readonly #clock = new SimulatedClock(NOW);
+
+  constructor(seed: number, onOperation: (operation: FileOperation) => void = () => {}) {
+    const takeTime = async (operation: FileOperation) => onOperation(operation);
+    this.fs = new MemoryFileSystem({ tracksDurability: true, random: seededRandom(seed), takeTime });
+  }
+
+  start(config: LogConfig = defaultLogConfig): Promise<LogManager> {
+    return LogManager.open({
+      dirs: ['/data'],
+      ...{ fs: this.fs, clock: this.#clock, logger: silentLogger, cleaner: null },
+      configFor: () => config,
+    });
+  }
+}
+
+/** Appends a record to each log, as the leader of the epoch. */
+async function fill(logs: LogManager, count: number, leaderEpoch: number, flushes = false): Promise<void> {
+  for (let partition = 0; partition < count; partition++) {
+    const log = await logs.getOrCreate({ topic: 't', partition }, TOPIC_ID);
+    log.beginEpoch(leaderEpoch, 'leader');
+    const records = buildBatch([{ timestamp: NOW, key: null, value: Buffer.from(`${partition}`) }], {
+      ...{ producerId: partition, producerEpoch: 0, baseSequence: leaderEpoch - 1 },
+    });
+    await log.appendAsLeader(records, { leaderEpoch, origin: 'client' });
+    log.updateHighWatermark(log.logEndOffset);
+    if (flushes) await log.flush();
+  }
+}
+
+/** One record for each epoch from 1 on, and what a clean start takes from other files. */
+async function expectRecords(logs: LogManager, count: number, epochs: number): Promise<void> {
+  expect([...logs.all()]).toHaveLength(count);
+  for (const log of logs.all()) {
+    expect(log.logEndOffset).toBe(epochs);
+    expect(log.topicId).toBe(TOPIC_ID);
+    expect(log.recoveryPointCheckpoint).toBe(epochs);
+    for (let epoch = 1; epoch <= epochs; epoch++) expect(log.epochForOffset(epoch - 1)).toBe(epoch);
+    const [producer] = log.producers.entries();
+    expect(producer?.batches.at(-1)?.lastSequence).toBe(epochs - 1);
+    expect(await log.offsetForTimestamp(NOW)).toMatchObject({ offset: 0 });
+  }
+}

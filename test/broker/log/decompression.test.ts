@@ -1,0 +1,96 @@
+import { gzipSync } from 'node:zlib';
+import { describe, expect, it } from 'vitest';
+import { BatchView, records } from '../../../protocol/records/batch.ts';
+import { type BatchOptions, buildBatch } from '../../../protocol/records/builder.ts';
+import { excerptsBy } from '../../../src/broker/log/excerpt.ts';
+import type { Executor, Job, RunOptions } from '../../../src/common/platform/workers/executor.ts';
+import { append, NOW, openLog } from './fixture.ts';
+
+/** Runs each job at once, and writes down where it was to run. */
+class WatchedExecutor implements Executor {
+  readonly runs: string[] = [];
+
+  async run<Input, Output>(job: Job<Input, Output>, input: Input, { isLarge = false }: RunOptions = {}) {
+    this.runs.push(isLarge ? `${job.name}, alone` : job.name);
+    for (const steps = job.run(input); ; ) {
+      const step = steps.next();
+      if (step.done === true) return step.value;
+    }
+  }
+
+  async close(): Promise<void> {}
+}
+
+const KIB = 1024;
+
+/** Records a millisecond apart. */
+function compressed(recordBytes: number, options: BatchOptions = {}, count = 10): Buffer {
+  const value = Buffer.alloc(recordBytes, 'x');
+  return buildBatch(
+    Array.from({ length: count }, (_, at) => ({ timestamp: NOW + at, key: null, value })),
+    { compression: 'gzip', ...options },
+  );
+}
+
+describe('a compressed batch', () => {
+  it.each([
+    ['small', KIB, []],
+    ['that grows', 200 * KIB, ['preparation']],
+    ['that grows a lot', 2000 * KIB, ['preparation', 'preparation, alone']],
+  ])('%s is checked without blocking the event loop', async (_, recordBytes, runs) => {
+    const executor = new WatchedExecutor();
+    const { log } = await openLog({}, { executor });
+    expect(await append(log, compressed(recordBytes))).toMatchObject({ baseOffset: 0, lastOffset: 9 });
+    expect(executor.runs).toEqual(runs);
+  });
+
+  it('that grows is searched elsewhere', async () => {
+    const executor = new WatchedExecutor();
+    const { log } = await openLog({ checkCompressedRecords: false }, { executor });
+    await append(log, compressed(2000 * KIB));
+    expect(await log.offsetForTimestamp(NOW + 4)).toMatchObject({ offset: 4, timestamp: NOW + 4 });
+    expect(executor.runs).toEqual(['time-lookup', 'time-lookup, alone']);
+  });
+
+  it('is refused when it is too large for any place', async () => {
+    const { log } = await openLog({}, { executor: new WatchedExecutor() });
+    const tooLarge = compressed(KIB);
+    const part = gzipSync(Buffer.alloc(KIB * KIB));
+    const sent = Buffer.concat([tooLarge.subarray(0, 61), ...Array.from({ length: 257 }, () => part)]);
+    sent.writeInt32BE(sent.length - 12, 8);
+    // Writes the checksum.
+    new BatchView(sent).setMaxTimestamp('CreateTime', NOW);
+    await expect(append(log, sent)).rejects.toMatchObject({ error: 'MESSAGE_TOO_LARGE' });
+  });
+});
+
+describe('an excerpt', () => {
+  const read = async (sent: Buffer, fromOffset: number, maxRecords: number, maxBytes = KIB * KIB) => {
+    const excerpt = excerptsBy(new WatchedExecutor());
+    const made = new BatchView(await excerpt(sent, { fromOffset, maxRecords, maxBytes }));
+    return { offsets: [...records(made)].map(({ offset }) => offset), nextOffset: made.nextOffset };
+  };
+
+  it('begins and ends where the reader wants', async () => {
+    const sent = compressed(KIB, { baseOffset: 100 });
+    expect(await read(sent, 0, 100)).toEqual({
+      offsets: [100, 101, 102, 103, 104, 105, 106, 107, 108, 109],
+      nextOffset: 110,
+    });
+    expect(await read(sent, 103, 2)).toEqual({ offsets: [103, 104], nextOffset: 105 });
+    expect(await read(sent, 109, 1)).toEqual({ offsets: [109], nextOffset: 110 });
+  });
+
+  it('skips offsets that compaction has removed', async () => {
+    const kept = [1, 5].map((offsetDelta) => ({ timestamp: NOW, key: null, value: null, offsetDelta }));
+    const sent = buildBatch(kept, { compression: 'lz4', lastOffsetDelta: 9 });
+    expect(await read(sent, 0, 1)).toEqual({ offsets: [1], nextOffset: 5 });
+    expect(await read(sent, 2, 9)).toEqual({ offsets: [5], nextOffset: 10 });
+    expect(await read(sent, 6, 9)).toEqual({ offsets: [], nextOffset: 10 });
+  });
+
+  it('contains no more bytes than wanted, but at least one record', async () => {
+    expect(await read(compressed(300 * KIB), 2, 100)).toEqual({ offsets: [2, 3, 4], nextOffset: 5 });
+    expect(await read(compressed(300 * KIB), 2, 100, 1)).toEqual({ offsets: [2], nextOffset: 3 });
+  });
+});

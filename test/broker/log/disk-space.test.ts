@@ -1,0 +1,43 @@
+import { expect, it } from 'vitest';
+import { DiskRoom } from '../../../src/broker/log/directories/disk-space.ts';
+import { SimulatedClock } from '../../../src/common/platform/clock.ts';
+import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
+import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
+
+const MIB = 1024 * 1024;
+
+it.each([
+  ['at once if little space is free', 40 * MIB, 0],
+  ['after ten seconds if much space is free', 400 * MIB, 10_000],
+])('writes the reserve file %s', async (_, capacityBytes, delayMs) => {
+  const fs = new MemoryFileSystem();
+  fs.capacityBytes = capacityBytes;
+  await fs.makeDirectory('/data');
+  const clock = new SimulatedClock();
+  const room = await DiskRoom.open('/data', { reserveBytes: MIB, fs, clock, logger: silentLogger });
+  const hasReserve = async (): Promise<boolean> => {
+    await room.check();
+    return fs.exists('/data/.samsa-reserve');
+  };
+  if (delayMs > 0) {
+    await clock.advance(delayMs - 1);
+    expect(await hasReserve()).toBe(false);
+    await clock.advance(1);
+  }
+  expect(await hasReserve()).toBe(true);
+});
+
+it('takes records again if a disk without a limit was not writable at the start', async () => {
+  const fs = new MemoryFileSystem();
+  await fs.makeDirectory('/data');
+  const repair = fs.inject({ operation: 'write', code: 'ENOSPC' });
+  const clock = new SimulatedClock();
+  const room = await DiskRoom.open('/data', { reserveBytes: MIB, fs, clock, logger: silentLogger });
+  room.start();
+  await clock.advance(1000);
+  expect(room.isFull).toBe(true);
+  repair();
+  await clock.advance(1000);
+  expect(room.isFull).toBe(false);
+  await room.stop();
+});

@@ -1,0 +1,50 @@
+import { describe, expect, test } from 'vitest';
+import { DiskWrites } from '../../../src/broker/log/appends/disk-writes.ts';
+import { SimulatedClock } from '../../../src/common/platform/clock.ts';
+
+const MB = 1_000_000;
+
+test('small writes and batches of 1 MB run on the event loop, larger writes in the thread pool', () => {
+  const writes = new DiskWrites(new SimulatedClock());
+  expect([100, MB, 10 * MB].map((bytes) => writes.mayBlock(bytes))).toEqual([true, true, false]);
+});
+
+test('after a slow write the thread pool writes for ten times as long, after a quick one it does not', async () => {
+  const clock = new SimulatedClock();
+  const writes = new DiskWrites(clock);
+  await writes.timed(() => clock.advance(1));
+  expect(writes.mayBlock(100)).toBe(true);
+  await writes.timed(() => clock.advance(30));
+  await clock.advance(299);
+  expect(writes.mayBlock(100)).toBe(false);
+  await clock.advance(1);
+  expect(writes.mayBlock(100)).toBe(true);
+});
+
+describe('large writes of several logs in one turn', () => {
+  /** Where each of `logs` writes `bytes` in one turn. */
+  async function placesOf(logs: number, bytes: number): Promise<string[]> {
+    const clock = new SimulatedClock();
+    const writes = new DiskWrites(clock);
+    const places: string[] = [];
+    for (let log = 0; log < logs; log++) {
+      writes.schedule(() => {
+        const isBlocking = writes.mayBlock(bytes);
+        places.push(isBlocking ? 'event loop' : 'thread pool');
+        if (!isBlocking) void writes.inParallel(() => new Promise(() => {}));
+      });
+    }
+    await clock.advance(0);
+    return places;
+  }
+
+  test('two run in the thread pool, the others on the event loop', async () => {
+    expect(await placesOf(4, 64 * 1024)).toEqual(['thread pool', 'thread pool', 'event loop', 'event loop']);
+    expect(await placesOf(2, 64 * 1024)).toEqual(['thread pool', 'event loop']);
+  });
+
+  test('a single log, and small writes, use the event loop', async () => {
+    expect(await placesOf(1, 64 * 1024)).toEqual(['event loop']);
+    expect(await placesOf(3, 1024)).toEqual(['event loop', 'event loop', 'event loop']);
+  });
+});

@@ -1,0 +1,137 @@
+import { describe, expect, it } from 'vitest';
+import { BatchView, batches } from '../../../protocol/records/batch.ts';
+import type { FileRegion } from '../../../protocol/wire/message-part.ts';
+import type { Isolation, Log } from '../../../src/broker/log/log.ts';
+import { type Random, seededRandom } from '../../../src/common/platform/random.ts';
+import { append, batch, marker, openLog, produced } from './fixture.ts';
+
+const SEGMENT_BYTES = 4 * 1024 ** 2;
+
+interface Stored {
+  readonly bytes: Buffer;
+  readonly lastOffset: number;
+  readonly nextOffset: number;
+}
+
+/** A log of batches of all sizes, in which some transactions were aborted; opened anew, so that no tail is in memory. */
+async function filledLog(random: Random) {
+  const bench = await openLog({ segmentBytes: SEGMENT_BYTES, indexIntervalBytes: 4096 });
+  const { fs } = bench;
+  const open = fs.open.bind(fs);
+  fs.open = async (...file) => Object.assign(await open(...file), { isSendable: true });
+  const sequences = [0, 0];
+  while (bench.log.sizeInBytes < 0.9 * SEGMENT_BYTES) {
+    const values = Array.from({ length: 1 + Math.floor(random.float() * 3) }, () =>
+      'v'.repeat(random.float() < 0.5 ? random.float() * 300 : random.float() * 40_000),
+    );
+    const producerId = Math.floor(random.float() * 4);
+    if (producerId > 1) {
+      await append(bench.log, batch(values));
+      continue;
+    }
+    const sequence = sequences[producerId]!;
+    sequences[producerId] = sequence + values.length;
+    await append(bench.log, produced(producerId, sequence, values, { isTransactional: true }));
+    if (random.float() < 0.3) {
+      await append(bench.log, marker(random.float() < 0.5 ? 'abort' : 'commit', producerId), 'coordinator');
+    }
+  }
+  await bench.log.close();
+  const log = await bench.reopen({ wasCleanlyClosed: true });
+  // Opens the file.
+  await log.read(0, { maxBytes: 1, minOneMessage: true, isolation: 'logEnd' });
+  return { ...bench, log };
+}
+
+/** What a client gets of it where the system does not send it. */
+async function contentOf(region: FileRegion): Promise<Buffer> {
+  const content = Buffer.alloc(region.length);
+  for (let at = 0; at < content.length; at += 100_000) await region.fill(content.subarray(at, at + 100_000), at);
+  return content;
+}
+
+function read(log: Log, from: number, maxBytes: number, isolation: Isolation, mayStayInFile: boolean) {
+  return log.read(from, { maxBytes, isolation, minOneMessage: true, mayStayInFile });
+}
+
+describe('reads of what may stay in its file', () => {
+  it.each([1, 2, 3])('are of whole batches from the right one on, within the limits (seed %i)', async (seed) => {
+    const random = seededRandom(seed);
+    const { log } = await filledLog(random);
+    const stored = await storedBatches(log);
+    const isolations: Isolation[] = ['logEnd', 'highWatermark', 'lastStable'];
+    let regions = 0;
+    let aborted = 0;
+    for (let i = 0; i < 300; i++) {
+      log.updateHighWatermark(Math.floor(random.float() * (log.logEndOffset + 1)));
+      const isolation = isolations[i % 3]!;
+      const bound = isolation === 'lastStable' ? log.lastStableOffset : log.highWatermark;
+      const from = Math.floor(random.float() * log.logEndOffset);
+      const maxBytes = Math.floor(random.float() * 700_000);
+      const answer = await read(log, from, maxBytes, isolation, true);
+      const wanted = wantedOf(stored, from, bound, maxBytes);
+      if (answer.region === undefined) {
+        expect(wanted.length).toBeLessThan(128 * 1024);
+        continue;
+      }
+      regions++;
+      expect(answer.records).toEqual([]);
+      const bytes = await contentOf(answer.region);
+      expect(bytes.length).toBe(answer.sizeInBytes);
+      expect(bytes.equals(wanted)).toBe(true);
+      expect(answer.nextOffset).toBe([...batches(bytes)].at(-1)!.nextOffset);
+      const inMemory = await read(log, from, bytes.length, isolation, false);
+      // Else a read into memory, which begins at an index entry, did not get to the end.
+      if (inMemory.nextOffset !== answer.nextOffset) continue;
+      expect(answer.abortedTransactions).toEqual(inMemory.abortedTransactions);
+      if ((answer.abortedTransactions?.length ?? 0) > 0) aborted++;
+    }
+    expect(regions).toBeGreaterThan(50);
+    expect(aborted).toBeGreaterThan(0);
+  });
+
+  it('read records above the high watermark into memory, because they can still be truncated', async () => {
+    const { log } = await filledLog(seededRandom(4));
+    const [, second] = await storedBatches(log);
+    log.updateHighWatermark(second!.nextOffset);
+    expect((await read(log, 0, 1e6, 'logEnd', true)).region).toBeUndefined();
+    log.updateHighWatermark(log.logEndOffset);
+    expect((await read(log, 0, 1e6, 'logEnd', true)).region).toBeDefined();
+  });
+
+  it('fail with their log when the disk does', async () => {
+    const { log, fs } = await filledLog(seededRandom(5));
+    log.updateHighWatermark(log.logEndOffset);
+    const { region } = await read(log, 0, 1e6, 'highWatermark', true);
+    const { region: other } = await read(log, 0, 1e6, 'highWatermark', true);
+    fs.inject({ operation: 'read', path: /\.log$/, code: 'EIO' });
+    await expect(contentOf(region!)).rejects.toMatchObject({ error: 'KAFKA_STORAGE_ERROR' });
+    expect(log.isOffline).toBe(true);
+    await expect(contentOf(other!)).rejects.toMatchObject({ error: 'KAFKA_STORAGE_ERROR' });
+  });
+});
+
+/** Every batch, of which each segment's first has no other before it. */
+async function storedBatches(log: Log): Promise<Stored[]> {
+  const found: Stored[] = [];
+  for (let at = 0; at < log.logEndOffset; at = found.at(-1)!.nextOffset) {
+    const { records } = await log.read(at, { maxBytes: 1, minOneMessage: true, isolation: 'logEnd' });
+    const bytes = Buffer.concat(records);
+    const { lastOffset, nextOffset } = new BatchView(bytes);
+    found.push({ bytes, lastOffset, nextOffset });
+  }
+  return found;
+}
+
+/** The longest run of whole batches that `read` may answer, but for a segment's end. */
+function wantedOf(stored: readonly Stored[], from: number, bound: number, maxBytes: number): Buffer {
+  const first = stored.findIndex(({ lastOffset }) => lastOffset >= from);
+  const wanted: Buffer[] = [];
+  let size = 0;
+  for (const { bytes, lastOffset } of stored.slice(first)) {
+    size += bytes.length;
+    if (lastOffset >= bound || size > maxBytes) break;
+    wanted.push(bytes);
+  }
+  return Buffer.concat(wanted);
+}

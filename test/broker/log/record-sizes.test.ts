@@ -1,0 +1,51 @@
+/** `max.decompressed.message.bytes`, as Apache Kafka 4.4.0 enforces it (compared with a running broker). */
+import { describe, expect, it } from 'vitest';
+import { type BatchOptions, buildBatch } from '../../../protocol/records/builder.ts';
+import { compact } from './compaction/fixture.ts';
+import { append, NOW, openLog } from './fixture.ts';
+
+/** Two records: one of 19 bytes after its size, and one of 118. */
+function withLarge(options: BatchOptions = { compression: 'gzip' }): Buffer {
+  const record = (size: number) => ({ timestamp: NOW, key: Buffer.from('k'), value: Buffer.alloc(size) });
+  return buildBatch([record(12), record(110)], options);
+}
+
+const tooLarge = {
+  error: 'INVALID_RECORD',
+  message: 'Invalid record size: 118 exceeds the configured maximum record size of 117.',
+};
+
+describe('a record above max.decompressed.message.bytes', () => {
+  it.each([
+    ['is refused in a compressed batch', {}],
+    ['is refused although compressed records are not checked otherwise', { checkCompressedRecords: false }],
+    ['is refused in a batch that gets another codec', { compressionType: 'uncompressed' as const }],
+  ])('%s', async (_, config) => {
+    const { log } = await openLog({ maxDecompressedMessageBytes: 117, ...config });
+    await expect(append(log, withLarge())).rejects.toMatchObject(tooLarge);
+    log.updateConfig({ ...log.config, maxDecompressedMessageBytes: 118 });
+    expect(await append(log, withLarge())).toMatchObject({ lastOffset: 1 });
+  });
+
+  it.each(['producer', 'gzip'] as const)(
+    'is accepted uncompressed, with compression.type=%s',
+    async (compressionType) => {
+      const { log } = await openLog({ maxDecompressedMessageBytes: 10, compressionType });
+      expect(await append(log, withLarge({}))).toMatchObject({ lastOffset: 1 });
+    },
+  );
+
+  it('that is in the log since before fails searches and compaction until the limit is raised', async () => {
+    const { log, clock } = await openLog({ cleanupPolicy: new Set(['compact']) });
+    await append(log, withLarge());
+    const { config } = log;
+    log.updateConfig({ ...config, segmentBytes: 1 });
+    await log.appendAsFollower(buildBatch([], { baseOffset: 2, lastOffsetDelta: 0 }));
+    log.updateHighWatermark(log.logEndOffset);
+    const uses = [() => log.offsetForTimestamp(NOW), () => log.offsetOfMaxTimestamp(), () => compact(log, clock, {})];
+    log.updateConfig({ ...config, maxDecompressedMessageBytes: 117 });
+    for (const use of uses) await expect(use()).rejects.toMatchObject(tooLarge);
+    log.updateConfig(config);
+    for (const use of uses) await expect(use()).resolves.toBeDefined();
+  });
+});

@@ -1,0 +1,86 @@
+/** The log start in `log-start-offset-checkpoint`, when a truncation lowers the start and the broker is killed. */
+import { expect, it } from 'vitest';
+import { encodeProducerSnapshot } from '../../../src/broker/log/appends/producer-snapshot.ts';
+import { LogManager } from '../../../src/broker/log/directories/log-manager.ts';
+import { defaultLogConfig } from '../../../src/broker/log/log-config.ts';
+import { SimulatedClock } from '../../../src/common/platform/clock.ts';
+import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
+import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
+import { append, batch, NOW, readAll, TOPIC_ID } from './fixture.ts';
+
+const ORDERS = { topic: 'orders', partition: 0 };
+
+/** A log with the offsets 0 to 9, whose stored start is 8. */
+async function startingAt8(config = defaultLogConfig) {
+  const disk = { before: async (_operation: string): Promise<void> => {} };
+  const fs = new MemoryFileSystem({ takeTime: (operation) => disk.before(operation) });
+  const clock = new SimulatedClock(NOW);
+  const open = () => LogManager.open({ dirs: ['/a'], fs, clock, logger: silentLogger, configFor: () => config });
+  const logs = await open();
+  const log = await logs.getOrCreate(ORDERS, TOPIC_ID);
+  for (let i = 0; i < 10; i++) await append(log, batch([`v${i}`]));
+  log.updateHighWatermark(10);
+  log.incrementLogStartOffset(8);
+  await logs.checkpointOffsets();
+  const afterKill = async () => {
+    fs.kill();
+    return (await open()).get(ORDERS)!;
+  };
+  return { disk, fs, logs, log, afterKill };
+}
+
+it('does not hide new records, although a checkpoint was written during the truncation', async () => {
+  const { disk, logs, log, afterKill } = await startingAt8();
+  disk.before = async (operation) => {
+    if (operation === 'truncate') await logs.checkpointOffsets();
+  };
+  await log.truncateTo(3);
+  await append(log, batch(['new']), 'client', 1);
+  expect(await readAll(await afterKill())).toEqual([[3, 'new']]);
+});
+
+it.each([
+  ['without a checkpoint', false],
+  ['with a checkpoint just before', true],
+])('lets a follower continue at the new end after a kill right after the cut, %s', async (_, hasCheckpoint) => {
+  const { disk, logs, log, afterKill } = await startingAt8();
+  let isCut = false;
+  await new Promise<void>((resolve) => {
+    disk.before = async (operation) => {
+      if (isCut) await new Promise(() => resolve());
+      if (operation !== 'truncate') return;
+      if (hasCheckpoint) await logs.checkpointOffsets();
+      isCut = true;
+    };
+    void log.truncateTo(3);
+  });
+  disk.before = async () => {};
+  const { logStartOffset, logEndOffset } = await afterKill();
+  expect([logStartOffset, logEndOffset]).toEqual([3, 3]);
+});
+
+it('is not taken as lowered by a checkpoint that failed', async () => {
+  const { disk, fs, logs, log, afterKill } = await startingAt8();
+  // The checkpoint now writes a new recovery point first. The truncation begins meanwhile, and waits for that write.
+  await log.flush();
+  disk.before = () => new Promise((resolve) => setImmediate(resolve));
+  const repair = fs.inject({ operation: 'rename', path: /log-start-offset-checkpoint/, code: 'EIO' });
+  await Promise.allSettled([logs.checkpointOffsets(), log.truncateTo(3)]);
+  repair();
+  const { logStartOffset, logEndOffset } = await afterKill();
+  expect([logStartOffset, logEndOffset]).toEqual([8, 10]);
+});
+
+it("is the leader's after a follower has begun again behind the tier", async () => {
+  const tiering = { isCopying: true, localRetentionMs: -1, localRetentionBytes: -1, copyLagMs: 0, copyLagBytes: 0 };
+  const { log, afterKill } = await startingAt8({ ...defaultLogConfig, tiering });
+  const producerSnapshot = encodeProducerSnapshot([]);
+  await log.tiered.startAt({
+    offset: 500,
+    logStartOffset: 2,
+    epochs: [{ epoch: 1, startOffset: 2 }],
+    producerSnapshot,
+  });
+  const { logStartOffset, localStartOffset } = await afterKill();
+  expect([logStartOffset, localStartOffset]).toEqual([2, 500]);
+});

@@ -1,0 +1,208 @@
+/** Markers and first batches of transactions, by the rules of Kafka's `ProducerAppendInfo` (KIP-890). */
+import { describe, expect, it } from 'vitest';
+import { KafkaError } from '../../../protocol/errors.ts';
+import type { Log, TransactionRules, Verification } from '../../../src/broker/log/log.ts';
+import { append, batch, marker, openLog, produced } from './fixture.ts';
+import { HeldFileSystem } from './held-writes.ts';
+
+/** `transaction.version` 2: a marker has the epoch after that of the records. */
+const V2: TransactionRules = { transactionVersion: 2 };
+const VERIFIED: TransactionRules = { mustBeVerified: true };
+
+const ID = 7;
+
+function transactional(producerEpoch: number, baseSequence: number, value = 'a'): Buffer {
+  return produced(ID, baseSequence, [value], { producerEpoch, isTransactional: true });
+}
+
+/** Ends the producer's transaction as a coordinator does. */
+function end(log: Log, producerEpoch: number, rules: TransactionRules = V2, coordinatorEpoch = 0) {
+  const source = { leaderEpoch: 0, origin: 'coordinator', ...rules } as const;
+  return log.appendAsLeader(marker('commit', ID, coordinatorEpoch, producerEpoch), source);
+}
+
+function write(log: Log, producerEpoch: number, baseSequence: number) {
+  const source = { leaderEpoch: 0, origin: 'client', ...VERIFIED } as const;
+  return log.appendAsLeader(transactional(producerEpoch, baseSequence), source);
+}
+
+function begin(log: Log, producerEpoch: number, baseSequence = 0, addsPartition = true): Verification | undefined {
+  return log.producers.beginVerification({ producerId: ID, producerEpoch, baseSequence }, addsPartition, 0);
+}
+
+const refusedWith = (error: string) => ({ error });
+
+describe('the marker of a transaction', () => {
+  it('has a higher epoch than the records since version 2', async () => {
+    const { log } = await openLog();
+    await append(log, transactional(3, 0));
+    await expect(end(log, 2)).rejects.toMatchObject(refusedWith('INVALID_PRODUCER_EPOCH'));
+    await expect(end(log, 3)).rejects.toMatchObject(refusedWith('INVALID_PRODUCER_EPOCH'));
+    await end(log, 4);
+    log.updateHighWatermark(log.logEndOffset);
+    expect(log.lastStableOffset).toBe(2);
+  });
+
+  it('is accepted again if the transaction is over, and refused if its epoch is older', async () => {
+    const { log } = await openLog();
+    await append(log, transactional(3, 0));
+    await end(log, 4);
+    expect(await end(log, 4)).toMatchObject({ baseOffset: 2 });
+    await expect(end(log, 3)).rejects.toMatchObject(refusedWith('INVALID_PRODUCER_EPOCH'));
+  });
+
+  it('of a repeated request does not end the next transaction', async () => {
+    const { log } = await openLog();
+    await append(log, transactional(3, 0));
+    await end(log, 4);
+    await append(log, transactional(4, 0));
+    await expect(end(log, 4)).rejects.toMatchObject(refusedWith('INVALID_PRODUCER_EPOCH'));
+    log.updateHighWatermark(log.logEndOffset);
+    expect(log.lastStableOffset).toBe(2);
+  });
+
+  it('ends a transaction of the highest epoch, which has no higher one', async () => {
+    const { log } = await openLog();
+    await append(log, transactional(32_767, 0));
+    await end(log, 32_767);
+  });
+
+  it.each([0, 1])('has the epoch of the records in version %i', async (transactionVersion) => {
+    const { log } = await openLog();
+    await append(log, transactional(3, 0));
+    await expect(end(log, 2, { transactionVersion })).rejects.toMatchObject(refusedWith('INVALID_PRODUCER_EPOCH'));
+    await end(log, 3, { transactionVersion });
+    // The producer counts on, because its epoch is the same.
+    await append(log, transactional(3, 1));
+  });
+
+  it('of an older coordinator is refused', async () => {
+    const { log } = await openLog();
+    await end(log, 3, V2, 5);
+    await expect(end(log, 4, V2, 4)).rejects.toMatchObject(refusedWith('TRANSACTION_COORDINATOR_FENCED'));
+  });
+
+  it('is accepted by followers as their leader accepted it', async () => {
+    const leader = await openLog();
+    await append(leader.log, transactional(3, 0));
+    await end(leader.log, 4);
+    await end(leader.log, 4);
+    const { records } = await leader.log.read(0, { maxBytes: 10_000, minOneMessage: true, isolation: 'logEnd' });
+    const { log } = await openLog();
+    await log.appendAsFollower(Buffer.concat(records));
+    expect([...log.producers.entries()]).toEqual([...leader.log.producers.entries()]);
+  });
+});
+
+describe('the first batch of a transaction', () => {
+  it('is refused until the transaction is verified; later ones are not verified', async () => {
+    const { log } = await openLog();
+    await expect(write(log, 0, 0)).rejects.toMatchObject(refusedWith('INVALID_TXN_STATE'));
+    const verification = begin(log, 0);
+    await expect(write(log, 0, 0)).rejects.toMatchObject(refusedWith('INVALID_TXN_STATE'));
+    verification?.end();
+    await write(log, 0, 0);
+    expect(begin(log, 0, 1)).toBeUndefined();
+    await write(log, 0, 1);
+  });
+
+  it('is refused if a marker came before the answer of the coordinator', async () => {
+    const { log } = await openLog();
+    const verification = begin(log, 0);
+    await end(log, 1);
+    verification?.end();
+    // The epoch of the marker is newer.
+    await expect(write(log, 0, 0)).rejects.toMatchObject(refusedWith('INVALID_PRODUCER_EPOCH'));
+    expect(() => begin(log, 0)).toThrow('smaller than the last seen epoch 1');
+  });
+
+  it('is refused if a marker with the same epoch came before the answer (version 0)', async () => {
+    const { log } = await openLog();
+    const verification = begin(log, 0, 0, false);
+    await end(log, 0, {});
+    verification?.end();
+    await expect(write(log, 0, 0)).rejects.toMatchObject(refusedWith('INVALID_TXN_STATE'));
+  });
+
+  it('may be verified before the marker of the previous transaction, which has the same epoch', async () => {
+    const { log } = await openLog();
+    await append(log, transactional(0, 0));
+    begin(log, 1)?.end();
+    await end(log, 1);
+    await write(log, 1, 0);
+  });
+
+  it('has sequence 0 if the epoch is new in each transaction', async () => {
+    const { log } = await openLog();
+    begin(log, 0, 2)?.end();
+    await expect(write(log, 0, 2)).rejects.toMatchObject(refusedWith('OUT_OF_ORDER_SEQUENCE_NUMBER'));
+    await write(log, 0, 0);
+  });
+
+  it('may have any sequence if the epoch stays, but no higher one than the first that was sent', async () => {
+    const { log } = await openLog();
+    begin(log, 0, 5, false);
+    begin(log, 0, 4, false)?.end();
+    await expect(write(log, 0, 5)).rejects.toMatchObject(refusedWith('OUT_OF_ORDER_SEQUENCE_NUMBER'));
+    await write(log, 0, 4);
+    await write(log, 0, 5);
+  });
+
+  it('of a newer epoch is verified anew, and fences older ones when it is in the log', async () => {
+    const { log } = await openLog();
+    begin(log, 0)?.end();
+    const next = begin(log, 1);
+    await expect(write(log, 1, 0)).rejects.toMatchObject(refusedWith('INVALID_TXN_STATE'));
+    next?.end();
+    await write(log, 1, 0);
+    await expect(write(log, 0, 0)).rejects.toMatchObject(refusedWith('INVALID_PRODUCER_EPOCH'));
+  });
+
+  it('is not fenced by a newer epoch that the coordinator has refused', async () => {
+    const { log } = await openLog();
+    begin(log, 0)?.end();
+    const forged = begin(log, 9);
+    await write(log, 0, 0);
+    forged?.end(new KafkaError('INVALID_PRODUCER_EPOCH', 'nobody has this epoch'));
+    expect(begin(log, 0, 1)).toBeUndefined();
+    await write(log, 0, 1);
+  });
+
+  it('is verified again after a long time', async () => {
+    const { log, clock } = await openLog({}, { producerIdExpirationMs: 1000 });
+    const { producers } = log;
+    producers.beginVerification({ producerId: ID, producerEpoch: 0, baseSequence: 0 }, true, clock.now())?.end();
+    await clock.advance(1000);
+    log.removeExpiredProducers();
+    await expect(write(log, 0, 0)).rejects.toMatchObject(refusedWith('INVALID_TXN_STATE'));
+  });
+});
+
+it('the oldest open transaction is as old as its last batch', async () => {
+  const { log } = await openLog();
+  const at = (timestamp: number, producerId: number, baseSequence: number) =>
+    append(log, batch(['a'], { timestamp, producerId, producerEpoch: 0, baseSequence, isTransactional: true }));
+  expect(log.producers.oldestTransactionTimestamp()).toBeUndefined();
+  await at(1000, ID, 0);
+  await at(1500, 8, 0);
+  await at(2000, ID, 1);
+  expect(log.producers.oldestTransactionTimestamp()).toBe(2000);
+  await append(log, marker('abort', ID), 'coordinator');
+  expect(log.producers.oldestTransactionTimestamp()).toBe(1500);
+});
+
+it('a reader of committed records gets no aborted ones from a segment that is deleted during the read', async () => {
+  const fs = new HeldFileSystem();
+  const bench = await openLog({ retentionBytes: 0 }, { fs });
+  await append(bench.log, transactional(0, 0));
+  await append(bench.log, marker('abort', ID), 'coordinator');
+  await bench.log.close();
+  const log = await bench.reopen();
+  log.updateHighWatermark(2);
+  const held = fs.hold('read', /0\.log$/);
+  const read = log.read(0, { maxBytes: 1000, minOneMessage: true, isolation: 'lastStable' });
+  await held;
+  expect(await log.deleteOldSegments()).toBe(1);
+  fs.release();
+  await expect(read).rejects.toMatchObject(refusedWith('OFFSET_OUT_OF_RANGE'));
+});

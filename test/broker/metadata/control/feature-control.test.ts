@@ -1,0 +1,47 @@
+/** Which nodes can refuse an upgrade. Situations and sentences are those of Kafka's `FeatureControlManager`. */
+import { expect, it } from 'vitest';
+import { RecordWriter } from '../../../../src/broker/metadata/control/decision.ts';
+import { UpgradeType, updateFeatures } from '../../../../src/broker/metadata/control/feature-control.ts';
+import { METADATA_VERSION, supportedFeatures } from '../../../../src/broker/metadata/features.ts';
+import { TestCluster, uuid } from './test-cluster.ts';
+
+const [OLD, NEW] = [30, 33];
+const STATIC_QUORUM = { nodeId: 1, kraftVersion: 0, staticVoterIds: [1, 2], minInsyncReplicas: 1 };
+
+function supporting(maxSupportedVersion: number) {
+  return supportedFeatures.map((each) => (each.name === METADATA_VERSION ? { ...each, maxSupportedVersion } : each));
+}
+
+/** The reason against the upgrade by controller 1 in a cluster with these controllers and their highest levels. */
+function refusal(controllers: Record<string, number>, broker = NEW): string | undefined {
+  const cluster = new TestCluster({ features: { [METADATA_VERSION]: OLD } });
+  cluster.register(5, { features: supporting(broker) });
+  const writer = new RecordWriter(cluster.state);
+  const records = Object.entries(controllers).map(([id, level]) =>
+    writer.write('RegisterControllerRecord', {
+      ...{ controllerId: Number(id), incarnationId: uuid('I', Number(id)), zkMigrationReady: false, endPoints: [] },
+      features: supporting(level),
+    }),
+  );
+  cluster.apply({ records, answer: null });
+  const updates = [{ feature: METADATA_VERSION, level: NEW, upgradeType: UpgradeType.UPGRADE }];
+  try {
+    updateFeatures(cluster.state, STATIC_QUORUM, { updates, validateOnly: false });
+    return undefined;
+  } catch (failure) {
+    return String(failure).split('metadata.version. ')[1];
+  }
+}
+
+it.each([
+  ['all nodes support it', { 1: NEW, 2: NEW }, NEW, undefined],
+  ['a broker is older', { 1: NEW, 2: NEW }, OLD, 'Broker 5 only supports versions 7-30'],
+  ['another controller is older', { 1: NEW, 2: OLD }, NEW, 'Controller 2 only supports versions 7-30'],
+  ['the active controller has registered an earlier program', { 1: OLD, 2: NEW }, NEW, undefined],
+  [
+    'a voter has never been there',
+    { 1: NEW },
+    NEW,
+    'controller 2 has not registered, and may not support this feature',
+  ],
+])('an upgrade if %s', (_, controllers, broker, reason) => expect(refusal(controllers, broker)).toBe(reason));

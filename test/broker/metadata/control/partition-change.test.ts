@@ -1,0 +1,197 @@
+/** The next state of a partition. Situations and expected records are those of Kafka's `PartitionChangeBuilderTest`. */
+import { describe, expect, it } from 'vitest';
+import { type PartitionSituation, partitionChange } from '../../../../src/broker/metadata/control/partition-change.ts';
+import { reassignment, revertedReassignment } from '../../../../src/broker/metadata/control/reassignment.ts';
+import { MetadataVersion } from '../../../../src/broker/metadata/features.ts';
+import type { PartitionRegistration } from '../../../../src/broker/metadata/image/image.ts';
+import { NEW_CLUSTER_VERSION } from '../../../../src/broker/metadata/releases.ts';
+
+const V3_5_IV2 = MetadataVersion.SCRAM;
+const WITHOUT_DIRECTORIES = MetadataVersion.CONTROLLER_REGISTRATION;
+
+function registration(fields: Partial<PartitionRegistration> & Pick<PartitionRegistration, 'replicas'>) {
+  return {
+    ...{ partition: 0, isr: fields.replicas, leader: 1, leaderEpoch: 100, partitionEpoch: 200 },
+    ...{ removingReplicas: [], addingReplicas: [], leaderRecoveryState: 0, elr: [], lastKnownElr: [] },
+    directories: fields.replicas.map((id) => `directory-${id}`),
+    ...fields,
+  };
+}
+
+const foo = registration({ replicas: [2, 1, 3] });
+const moving = registration({ replicas: [1, 2, 3, 4], isr: [1, 2, 3], removingReplicas: [1], addingReplicas: [4] });
+const four = registration({ replicas: [1, 2, 3, 4] });
+
+/** The changed fields; undefined without a change. */
+function change(partition: PartitionRegistration, more: Partial<PartitionSituation> = {}) {
+  const made = partitionChange({
+    ...{ topicId: 'topic', partition, targetIsr: partition.isr, uncleanShutdownReplicas: [], election: 'online' },
+    ...{
+      isAcceptableLeader: (replica) => replica !== 3,
+      minIsr: 2,
+      elrEnabled: true,
+      metadataVersion: NEW_CLUSTER_VERSION,
+    },
+    ...more,
+  });
+  if (made === undefined) return undefined;
+  const { partitionId, topicId, ...fields } = made;
+  expect({ partitionId, topicId }).toEqual({ partitionId: 0, topicId: 'topic' });
+  return fields;
+}
+
+describe('the leader', () => {
+  it.each([
+    ['stays while it is in sync', {}, undefined],
+    ['is the first replica, if that is preferred', { election: 'preferred' }, { leader: 2 }],
+    ['is another member of the ISR, if it left', { targetIsr: [2, 3] }, { leader: 2, isr: [2, 3] }],
+    [
+      'is out of sync only after an unclean election',
+      { election: 'unclean', targetIsr: [3] },
+      { leader: 2, isr: [2], leaderRecoveryState: 1 },
+    ],
+  ] as const)('%s', (_, situation, expected) => {
+    expect(change(foo, situation)).toEqual(expected);
+  });
+
+  it('is −1 if no member of the ISR can become leader', () => {
+    expect(change(foo, { targetIsr: [3], elrEnabled: false })).toEqual({ leader: -1, isr: [3] });
+  });
+
+  it('changes when its replica is removed, even if no other replica can become leader', () => {
+    const partition = registration({
+      ...{ replicas: [2, 3, 0, 1], isr: [0, 1], removingReplicas: [0, 1], addingReplicas: [2, 3], leader: 0 },
+    });
+    const situation = { targetIsr: [0, 1, 2, 3], isAcceptableLeader: () => false };
+    expect(change(partition, { ...situation, elrEnabled: false, metadataVersion: WITHOUT_DIRECTORIES })).toEqual({
+      ...{ replicas: [2, 3], isr: [2, 3], removingReplicas: [], addingReplicas: [], leader: -1 },
+    });
+  });
+});
+
+describe('the leader epoch', () => {
+  it.each([
+    ['rises when the ISR shrinks, up to 3.5', V3_5_IV2, [2, 1], { isr: [2, 1], leader: 1 }],
+    ['stays when the ISR shrinks, since 3.6', MetadataVersion.LEADER_EPOCH_KEPT_ON_ISR_SHRINK, [2, 1], { isr: [2, 1] }],
+    ['stays when the ISR grows', V3_5_IV2, [2, 1, 3, 4], { isr: [2, 1, 3, 4] }],
+  ])('%s', (_, metadataVersion, targetIsr, expected) => {
+    expect(change(foo, { metadataVersion, targetIsr, elrEnabled: false })).toEqual(expected);
+  });
+
+  it('rises when a replica leaves the partition', () => {
+    const assignment = { replicas: [2, 1, 4], removingReplicas: [], addingReplicas: [] };
+    expect(change(foo, { assignment, metadataVersion: WITHOUT_DIRECTORIES, elrEnabled: false })).toEqual({
+      ...{ replicas: [2, 1, 4], leader: 1 },
+    });
+  });
+});
+
+describe('a reassignment', () => {
+  it('to another order of the same replicas is complete at once', () => {
+    expect(change(foo, { assignment: reassignment(foo.replicas, [3, 2, 1]) })).toEqual({
+      ...{ replicas: [3, 2, 1], directories: ['directory-3', 'directory-2', 'directory-1'] },
+    });
+  });
+
+  it('that only removes replicas is complete at once, if the others are in sync', () => {
+    expect(change(foo, { assignment: reassignment(foo.replicas, [1, 2]) })).toEqual({
+      ...{ replicas: [1, 2], isr: [2, 1], leader: 1, directories: ['directory-1', 'directory-2'] },
+    });
+  });
+
+  it('waits for the replicas that it adds', () => {
+    const defaultDirectory = () => 'new';
+    expect(change(foo, { assignment: reassignment(foo.replicas, [1, 2, 3, 4]), defaultDirectory })).toEqual({
+      ...{ replicas: [1, 2, 3, 4], addingReplicas: [4] },
+      directories: ['directory-1', 'directory-2', 'directory-3', 'new'],
+    });
+  });
+
+  it('is completed by a larger ISR, and moves the leadership', () => {
+    expect(change(moving, { targetIsr: [1, 2, 3, 4] })).toEqual({
+      ...{ replicas: [2, 3, 4], isr: [2, 3, 4], leader: 2, removingReplicas: [], addingReplicas: [] },
+      directories: ['directory-2', 'directory-3', 'directory-4'],
+    });
+  });
+
+  it('can be taken back', () => {
+    const { assignment, isr } = revertedReassignment(moving);
+    expect(change(moving, { assignment, targetIsr: isr })).toEqual({
+      ...{ replicas: [1, 2, 3], leader: 1, removingReplicas: [], addingReplicas: [] },
+      directories: ['directory-1', 'directory-2', 'directory-3'],
+    });
+  });
+});
+
+describe('eligible leader replicas', () => {
+  const everyone = { isAcceptableLeader: () => true };
+  const nobody = { isAcceptableLeader: () => false };
+
+  it('are those that leave the ISR while it is below the minimum', () => {
+    expect(change(four, { targetIsr: [1, 2], minIsr: 3 })).toEqual({ isr: [1, 2], eligibleLeaderReplicas: [3, 4] });
+  });
+
+  it('are none when the ISR reaches the minimum', () => {
+    const partition = registration({ ...four, isr: [1, 2], elr: [3] });
+    expect(change(partition, { targetIsr: [1, 2, 3], minIsr: 3 })).toEqual({
+      ...{ isr: [1, 2, 3], eligibleLeaderReplicas: [] },
+    });
+  });
+
+  it('stay the same when another replica joins the ISR', () => {
+    const partition = registration({ ...four, isr: [1], elr: [3] });
+    expect(change(partition, { targetIsr: [1, 4], minIsr: 3 })).toEqual({ isr: [1, 4] });
+  });
+
+  it('lose a member that stopped uncleanly', () => {
+    const partition = registration({ ...four, isr: [1], elr: [2, 3] });
+    expect(change(partition, { uncleanShutdownReplicas: [3], minIsr: 3 })).toEqual({ eligibleLeaderReplicas: [2] });
+  });
+
+  it('lose a replica that a reassignment removes', () => {
+    const assignment = { removingReplicas: [3], addingReplicas: [2] };
+    const partition = registration({ replicas: [2, 1, 3], isr: [3], elr: [1], leader: 3, ...assignment });
+    expect(change(partition, { targetIsr: [3, 2] })).toEqual({
+      ...{ replicas: [2, 1], isr: [2], leader: 2, removingReplicas: [], addingReplicas: [] },
+      directories: ['directory-2', 'directory-1'],
+    });
+  });
+
+  it('may lead when the ISR is empty', () => {
+    const partition = registration({ ...four, isr: [1], elr: [3] });
+    const withoutLeader = { targetIsr: [], isAcceptableLeader: (replica: number) => replica !== 1, minIsr: 3 };
+    expect(change(partition, withoutLeader)).toEqual({ leader: 3, isr: [3], eligibleLeaderReplicas: [1] });
+  });
+
+  it('are all replicas, and the last leader is remembered, when all are gone', () => {
+    const gone = change(four, { ...nobody, targetIsr: [], minIsr: 3 });
+    expect(gone).toEqual({ leader: -1, isr: [], eligibleLeaderReplicas: [1, 2, 3, 4], lastKnownElr: [1] });
+    const partition = registration({ ...four, isr: [], elr: [1, 2, 3, 4], leader: -1, lastKnownElr: [1] });
+    expect(change(partition, { ...nobody, uncleanShutdownReplicas: [2], minIsr: 3 })).toEqual({
+      eligibleLeaderReplicas: [1, 3, 4],
+    });
+  });
+
+  it('without any, the last leader is remembered although it stays in the ISR', () => {
+    const partition = registration({ replicas: [1, 2, 3], isr: [1], elr: [2] });
+    expect(change(partition, { ...nobody, minIsr: 3 })).toEqual({ leader: -1, lastKnownElr: [1] });
+  });
+
+  it('without any, only the last leader may lead, uncleanly', () => {
+    const partition = registration({ ...four, isr: [], leader: -1, lastKnownElr: [1] });
+    expect(change(partition, { ...everyone, minIsr: 3 })).toEqual({
+      ...{ leader: 1, isr: [1], leaderRecoveryState: 1, lastKnownElr: [] },
+    });
+    expect(change(partition, { ...nobody, minIsr: 3 })).toBeUndefined();
+    const eligible = { ...partition, elr: [3] };
+    expect(change(eligible, { minIsr: 3 })).toBeUndefined();
+  });
+
+  it('are forgotten after an unclean election', () => {
+    const partition = registration({ replicas: [2, 1, 3], isr: [], elr: [3], leader: -1, lastKnownElr: [2] });
+    const onlyOne = { election: 'unclean', isAcceptableLeader: (replica: number) => replica === 1 } as const;
+    expect(change(partition, onlyOne)).toEqual({
+      ...{ leader: 1, isr: [1], leaderRecoveryState: 1, eligibleLeaderReplicas: [], lastKnownElr: [] },
+    });
+  });
+});

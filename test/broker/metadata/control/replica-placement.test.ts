@@ -1,0 +1,103 @@
+/** Cases of Kafka's `StripedReplicaPlacerTest`. The numbers that its random generator gives are written out. */
+import { describe, expect, it } from 'vitest';
+import { placeReplicas } from '../../../../src/broker/metadata/control/replica-placement.ts';
+import type { BrokerRegistration } from '../../../../src/broker/metadata/image/image.ts';
+
+function broker(id: number, more: Partial<BrokerRegistration> = {}): BrokerRegistration {
+  return {
+    ...{ id, epoch: 0, incarnationId: '', endpoints: [], features: [], rack: null, fenced: false },
+    ...{ inControlledShutdown: false, directories: [`directory-${id}`], cordonedDirectories: null },
+    ...more,
+  };
+}
+
+const fenced = true;
+
+function place(brokers: readonly BrokerRegistration[], partitions: number, factor: number, floats: readonly number[]) {
+  const rest = [...floats];
+  const random = { bytes: (size: number) => Buffer.alloc(size), float: () => rest.shift()! };
+  const placed = placeReplicas(brokers, partitions, factor, random);
+  expect(rest).toEqual([]);
+  return placed;
+}
+
+const refusal = (message: string) => expect.objectContaining({ error: 'INVALID_REPLICATION_FACTOR', message });
+
+describe('replicas', () => {
+  it('go to all brokers in turn', () => {
+    const brokers = [broker(0), broker(3), broker(2), broker(1)];
+    expect(place(brokers, 4, 3, [0.5, 0])).toEqual([
+      [2, 3, 0],
+      [3, 0, 1],
+      [0, 1, 2],
+      [1, 2, 3],
+    ]);
+  });
+
+  it('avoid a fenced broker if they can', () => {
+    const brokers = [broker(3), broker(1, { fenced }), broker(0), broker(4), broker(2)];
+    expect(place(brokers, 4, 4, [0.5, 0, 0])).toEqual([
+      [3, 4, 0, 2],
+      [4, 0, 2, 3],
+      [0, 2, 3, 4],
+      [2, 3, 4, 0],
+    ]);
+  });
+
+  it('use a fenced broker if they must, but never as leader', () => {
+    const brokers = [broker(3), broker(1, { fenced }), broker(2)];
+    expect(place(brokers, 2, 3, [0.5, 0, 0])).toEqual([
+      [3, 2, 1],
+      [2, 3, 1],
+    ]);
+    expect(place([broker(0), broker(1, { fenced })], 3, 1, [0, 0, 0])).toEqual([[0], [0], [0]]);
+  });
+
+  it('go to all racks in turn', () => {
+    const one = { rack: '1' };
+    const two = { rack: '2' };
+    const three = { rack: '3' };
+    const brokers = [
+      ...[broker(11, one), broker(10, one), broker(30, three), broker(31, three)],
+      ...[broker(21, two), broker(20, { ...two, fenced })],
+    ];
+    expect(place(brokers, 3, 4, [0.5, 0, 0, 0.5, 0])).toEqual([
+      [11, 21, 31, 10],
+      [21, 30, 10, 20],
+      [31, 11, 21, 30],
+    ]);
+  });
+
+  it('have leaders in racks with unfenced brokers', () => {
+    const brokers = [
+      ...[broker(11, { rack: '1' }), broker(10, { rack: '1' })],
+      ...[broker(30, { rack: '3', fenced }), broker(31, { rack: '3', fenced })],
+      ...[broker(20, { rack: '2', fenced }), broker(21, { rack: '2', fenced })],
+      ...[broker(41, { rack: '4' }), broker(40, { rack: '4', fenced })],
+    ];
+    expect(place(brokers, 3, 4, [0.5, 0.5, 0, 0, 0, 0.75])).toEqual([
+      [41, 11, 21, 30],
+      [10, 20, 31, 41],
+      [41, 21, 30, 11],
+    ]);
+  });
+
+  it('need as many brokers, one of them unfenced', () => {
+    expect(() => place([broker(10), broker(11)], 1, 3, [])).toThrow(
+      refusal(
+        'The target replication factor of 3 cannot be reached because only 2 broker(s) are registered or some brokers have all their log directories cordoned.',
+      ),
+    );
+    expect(() => place([broker(10, { fenced })], 1, 1, [])).toThrow(
+      refusal('All brokers are currently fenced, or have all their log directories cordoned.'),
+    );
+  });
+
+  it('are not placed on a broker that is stopping, or whose directories are all cordoned', () => {
+    const stopping = broker(2, { inControlledShutdown: true });
+    const stopped = broker(3, { inControlledShutdown: true, fenced });
+    const cordoned = broker(4, { cordonedDirectories: ['directory-4'] });
+    const partlyCordoned = broker(5, { directories: ['a', 'b'], cordonedDirectories: ['a'] });
+    expect(place([broker(1), stopping, stopped, cordoned, partlyCordoned], 1, 3, [0, 0, 0])).toEqual([[1, 5, 3]]);
+  });
+});

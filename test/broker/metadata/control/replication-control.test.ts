@@ -1,0 +1,322 @@
+/** What the controller decides about partitions in a cluster. Cases and values of Kafka's `ReplicationControlManagerTest`. */
+import { describe, expect, it } from 'vitest';
+import { alterPartitions } from '../../../../src/broker/metadata/control/alter-partition.ts';
+import { registerBroker, unregisterBroker } from '../../../../src/broker/metadata/control/broker-control.ts';
+import { electPreferredLeaders, electUncleanLeaders } from '../../../../src/broker/metadata/control/leader-election.ts';
+import { supportedFeatures } from '../../../../src/broker/metadata/features.ts';
+import { PREFERRED, TestCluster, UNCLEAN, uuid } from './test-cluster.ts';
+
+const NEXT = uuid('N', 0);
+const WITHOUT_ELR = { features: { 'eligible.leader.replicas.version': 0 } };
+
+function cluster(brokers: readonly number[], options?: ConstructorParameters<typeof TestCluster>[0]): TestCluster {
+  const made = new TestCluster(options);
+  made.start(...brokers);
+  return made;
+}
+
+describe('fenced brokers', () => {
+  it('lose their leaderships and leave the ISR', () => {
+    const test = cluster([0, 1, 2, 3, 4], WITHOUT_ELR);
+    test.createTopic('foo', [1, 2, 3], [2, 3, 4], [0, 2, 1]);
+    test.fence(2, 3);
+    expect(test.partition('foo', 0)).toMatchObject({ replicas: [1, 2, 3], isr: [1], leader: 1 });
+    expect(test.partition('foo', 1)).toMatchObject({ replicas: [2, 3, 4], isr: [4], leader: 4 });
+    expect(test.partition('foo', 2)).toMatchObject({ replicas: [0, 2, 1], isr: [0, 1], leader: 0 });
+  });
+
+  it('may not join an ISR, nor may those that are shutting down or registered again', () => {
+    const test = cluster([0, 1, 2]);
+    test.createTopic('foo', [0, 1, 2]);
+    test.createTopic('bar', [1]);
+    test.fence(2);
+    expect(test.alterIsr('foo', 0, [0, 1, 2])).toBe('INELIGIBLE_REPLICA');
+    test.unfence(2);
+    expect(test.alterIsr('foo', 0, [0, 1, 2])).toBe('NONE');
+    test.heartbeat(1, { wantShutDown: true });
+    expect(test.alterIsr('foo', 0, [0, 1, 2])).toBe('INELIGIBLE_REPLICA');
+    test.apply(
+      registerBroker(
+        test.state,
+        test.config,
+        {
+          ...{ brokerId: 2, clusterId: 'cluster', incarnationId: NEXT, endpoints: [], rack: null },
+          ...{ directories: [uuid('D', 2)], features: supportedFeatures, previousBrokerEpoch: 102 },
+        },
+        { brokerEpoch: 200, hasSession: false },
+      ),
+    );
+    test.heartbeat(2, { brokerEpoch: 200 });
+    expect(test.alterIsr('foo', 0, [0, 2])).toBe('INELIGIBLE_REPLICA');
+  });
+});
+
+describe('eligible leader replicas', () => {
+  function withMinIsr(minIsr: number, ...replicas: number[]): TestCluster {
+    const test = cluster(replicas);
+    test.createTopic('foo', replicas);
+    test.alterConfig('foo', 'min.insync.replicas', String(minIsr));
+    return test;
+  }
+
+  it('are members that leave an ISR below the minimum, until it is reached again', () => {
+    const test = withMinIsr(2, 0, 1, 2);
+    expect(test.alterIsr('foo', 0, [0])).toBe('NONE');
+    expect(test.partition('foo')).toMatchObject({ elr: [1, 2], lastKnownElr: [] });
+    expect(test.alterIsr('foo', 0, [0, 1])).toBe('NONE');
+    expect(test.partition('foo')).toMatchObject({ elr: [], lastKnownElr: [] });
+  });
+
+  it('are fenced brokers, and stay it when these return', () => {
+    const test = withMinIsr(3, 0, 1, 2, 3);
+    test.fence(2, 3);
+    expect(test.partition('foo')).toMatchObject({ elr: [3], lastKnownElr: [] });
+    test.fence(1);
+    expect(test.partition('foo')).toMatchObject({ elr: [1, 3], lastKnownElr: [] });
+    test.unfence(1, 2, 3);
+    expect(test.partition('foo')).toMatchObject({ elr: [1, 3], lastKnownElr: [] });
+  });
+
+  it('may lead without an unclean election', () => {
+    const test = withMinIsr(3, 0, 1, 2, 3);
+    test.fence(1, 2, 3);
+    expect(test.partition('foo')).toMatchObject({ elr: [2, 3], lastKnownElr: [] });
+    test.unfence(2);
+    test.fence(0);
+    expect(test.partition('foo')).toMatchObject({
+      ...{ elr: [0, 3], isr: [2], leader: 2, lastKnownElr: [], leaderRecoveryState: 0 },
+    });
+  });
+
+  it.each([
+    ['stay it after a clean stop', 103, [2, 3]],
+    ['are none after an unclean one', -1, [2]],
+  ])('%s', (_, previousBrokerEpoch, elr) => {
+    const test = withMinIsr(3, 0, 1, 2, 3);
+    test.fence(1, 2, 3);
+    test.register(3, { incarnationId: NEXT, previousBrokerEpoch });
+    expect(test.partition('foo')).toMatchObject({ elr, lastKnownElr: [] });
+  });
+
+  it('are none whose broker comes back without their log dir', () => {
+    const test = withMinIsr(3, 0, 1, 2, 3);
+    test.fence(1, 2);
+    test.register(3, { incarnationId: NEXT, previousBrokerEpoch: 103, directories: [uuid('E', 3)] });
+    expect(test.partition('foo')).toMatchObject({ isr: [0], elr: [2] });
+    test.register(2, { incarnationId: NEXT, previousBrokerEpoch: 102, directories: [uuid('E', 2)] });
+    expect(test.partition('foo')).toMatchObject({ isr: [0], elr: [] });
+  });
+
+  it('without the last leader, which restarts uncleanly, are the others', () => {
+    const test = withMinIsr(3, 0, 1, 2, 3);
+    test.fence(1, 2, 3);
+    test.register(0, { incarnationId: NEXT });
+    expect(test.partition('foo')).toMatchObject({ elr: [2, 3], isr: [], leader: -1, lastKnownElr: [0] });
+  });
+
+  it.each([
+    ['of the topic', 'foo', [], [1]],
+    ['of the cluster', '', [], []],
+  ])('are cleared when the minimum %s changes', (_, resource, ofFoo, ofBar) => {
+    const test = cluster([1, 2, 3, 4], { config: { minInsyncReplicas: 2 } });
+    test.createTopic('foo', [1, 2, 4], [1, 3, 4]);
+    test.createTopic('bar', [1, 2, 4], [1, 3, 4]);
+    test.fence(4, 1);
+    expect([test.partition('foo').elr, test.partition('bar').elr]).toEqual([[1], [1]]);
+    test.alterConfig(resource, 'min.insync.replicas', '1');
+    expect([test.partition('foo').elr, test.partition('bar').elr]).toEqual([ofFoo, ofBar]);
+  });
+
+  it('leave with a broker that is unregistered', () => {
+    const test = withMinIsr(2, 0, 1);
+    test.apply(unregisterBroker(test.state, test.config, 0));
+    expect(test.state.brokers.has(0)).toBe(false);
+    expect(test.partition('foo')).toMatchObject({ leader: 1, isr: [1] });
+  });
+});
+
+describe('an unclean election', () => {
+  it('is made on request, if a replica is there', () => {
+    const test = cluster([0, 1, 2, 3, 4], WITHOUT_ELR);
+    test.createTopic('foo', [1, 2, 3], [2, 3, 4], [0, 2, 1]);
+    test.fence(2, 3, 1);
+    expect(test.partition('foo', 0)).toMatchObject({ leader: -1, isr: [1] });
+    expect(test.elect(UNCLEAN, 'foo', 0, 1, 2)).toEqual([
+      ...['ELIGIBLE_LEADERS_NOT_AVAILABLE', 'ELECTION_NOT_NEEDED', 'ELECTION_NOT_NEEDED'],
+    ]);
+    test.unfence(2);
+    expect(test.alterIsr('foo', 1, [2, 4])).toBe('NONE');
+    expect(test.elect(UNCLEAN, 'foo', 0, 1, 2)).toEqual([null, 'ELECTION_NOT_NEEDED', 'ELECTION_NOT_NEEDED']);
+    expect(test.partition('foo', 0)).toMatchObject({ leader: 2, isr: [2], leaderRecoveryState: 1 });
+    expect(test.partition('foo', 1)).toMatchObject({ leader: 4, isr: [2, 4] });
+    // The leader says that it has recovered when it changes the ISR.
+    expect(test.alterIsr('foo', 0, [2], 1)).toBe('NONE');
+    expect(test.alterIsr('foo', 0, [2])).toBe('NONE');
+    expect(test.partition('foo', 0).leaderRecoveryState).toBe(0);
+    expect(test.alterIsr('foo', 0, [2], 1)).toBe('INVALID_REQUEST');
+  });
+
+  it('does not follow from a preferred one', () => {
+    const test = cluster([1, 2, 3, 4], WITHOUT_ELR);
+    test.createTopic('foo', [1, 2, 3]);
+    test.fence(2, 3, 1);
+    test.unfence(2);
+    test.alterConfig('foo', 'unclean.leader.election.enable', 'true');
+    expect(test.elect(PREFERRED, 'foo', 0)).toEqual(['PREFERRED_LEADER_NOT_AVAILABLE']);
+    expect(test.partition('foo')).toMatchObject({ leader: -1, isr: [1] });
+  });
+
+  it.each([
+    ['never by default', undefined, false],
+    ['when the cluster allows it', '', true],
+    ["when the controller's node allows it", '1', true],
+    ['when the topic allows it', 'foo', true],
+  ])('is made by the clock %s', (_, resource, isAllowed) => {
+    const test = cluster([0, 1, 2, 3, 4], WITHOUT_ELR);
+    test.createTopic('foo', [1, 2, 4], [1, 3, 4], [0, 2, 4]);
+    test.fence(0, 1, 2, 3, 4);
+    test.unfence(2);
+    const leaders = () => [0, 1, 2].map((partition) => test.partition('foo', partition).leader);
+    if (resource !== undefined) test.alterConfig(resource, 'unclean.leader.election.enable', 'true');
+    expect(leaders()).toEqual([-1, -1, -1]);
+    expect(test.apply(electUncleanLeaders(test.state, test.config))).toBe(false);
+    expect(leaders()).toEqual(isAllowed ? [2, -1, 2] : [-1, -1, -1]);
+  });
+
+  it('is made at once when a broker returns, if the configuration allows it', () => {
+    const test = cluster([0, 1, 2, 3, 4], { ...WITHOUT_ELR, config: { uncleanLeaderElectionEnable: true } });
+    test.createTopic('foo', [1, 2, 4], [1, 3, 4]);
+    test.fence(0, 1, 2, 3, 4);
+    test.unfence(2);
+    expect(test.partition('foo', 0)).toMatchObject({ leader: 2, isr: [2] });
+    expect(test.partition('foo', 1)).toMatchObject({ leader: -1, isr: [4] });
+  });
+});
+
+describe('preferred leaders', () => {
+  it('lead again by the clock, once they are in sync', () => {
+    const test = cluster([2, 3, 4]);
+    test.register(0);
+    test.register(1);
+    test.createTopic('foo', [1, 2, 3], [2, 3, 4], [0, 2, 1]);
+    const leaders = () => [0, 1, 2].map((partition) => test.partition('foo', partition).leader);
+    expect(leaders()).toEqual([2, 2, 2]);
+    test.unfence(1);
+    expect(test.alterIsr('foo', 0, [1, 2, 3])).toBe('NONE');
+    expect(test.apply(electPreferredLeaders(test.state, test.config))).toBe(false);
+    expect(leaders()).toEqual([1, 2, 2]);
+    test.unfence(0);
+    expect(test.alterIsr('foo', 2, [0, 2, 1])).toBe('NONE');
+    expect(test.apply(electPreferredLeaders(test.state, test.config))).toBe(false);
+    expect(leaders()).toEqual([1, 2, 0]);
+  });
+
+  it('are elected 1000 at a time', () => {
+    const test = cluster([0, 1]);
+    test.createTopic('foo', ...Array.from({ length: 1500 }, () => [0, 1]));
+    test.fence(0);
+    test.unfence(0);
+    const led = () => [...test.state.topicsByName.get('foo')!.partitions.values()].filter(({ leader }) => leader === 0);
+    const { id: topicId, partitions } = test.state.topicsByName.get('foo')!;
+    const newIsr = [1, 0].map((brokerId) => ({ brokerId, brokerEpoch: -1 }));
+    const alterations = Array.from(partitions.values(), ({ partition, leaderEpoch, partitionEpoch }) => ({
+      ...{ partitionIndex: partition, leaderEpoch, partitionEpoch, leaderRecoveryState: 0, newIsr },
+    }));
+    const request = { brokerId: 1, brokerEpoch: 101, topics: [{ topicId, partitions: alterations }] };
+    test.apply(alterPartitions(test.state, test.config, request));
+    expect(test.apply(electPreferredLeaders(test.state, test.config))).toBe(true);
+    expect(led()).toHaveLength(1000);
+    expect(test.apply(electPreferredLeaders(test.state, test.config))).toBe(false);
+    expect(led()).toHaveLength(1500);
+  });
+});
+
+describe('a reassignment', () => {
+  it('of several partitions adds, removes and refuses replicas, and can be cancelled', () => {
+    const test = cluster([0, 1, 2, 3, 4]);
+    test.createTopic('foo', [1, 2, 3, 4], [0, 1, 2, 3], [4, 3, 1, 0], [2, 3, 4, 1]);
+    test.createTopic('bar', [4, 3, 2]);
+    test.fence(3);
+    expect(test.reassign('foo', 0, [1, 2, 4])).toBeNull();
+    expect(test.partition('foo', 0)).toMatchObject({ replicas: [1, 2, 4], isr: [1, 2, 4], leader: 1, leaderEpoch: 1 });
+    expect(test.reassign('foo', 1, [1, 2, 3, 0])).toBeNull();
+    expect(test.partition('foo', 1)).toMatchObject({
+      replicas: [1, 2, 3, 0],
+      isr: [0, 1, 2],
+      leader: 0,
+      leaderEpoch: 0,
+    });
+    expect(test.reassign('foo', 2, [5, 6, 7])).toBe('INVALID_REPLICA_ASSIGNMENT');
+    expect(test.reassign('foo', 3, [])).toBe('INVALID_REPLICA_ASSIGNMENT');
+    expect(test.reassign('bar', 0, [1, 2, 3, 4, 0])).toBeNull();
+    expect(test.partition('bar')).toMatchObject({ replicas: [1, 2, 3, 4, 0], isr: [4, 2], addingReplicas: [0, 1] });
+    expect(test.reassign('foo', 0, null)).toBe('NO_REASSIGNMENT_IN_PROGRESS');
+    expect(test.reassign('bar', 0, null)).toBeNull();
+    expect(test.partition('bar')).toMatchObject({
+      ...{ replicas: [2, 3, 4], isr: [4, 2], leader: 4, leaderEpoch: 1, addingReplicas: [], partitionEpoch: 3 },
+    });
+  });
+
+  it('that is requested twice is cancelled completely', () => {
+    const test = cluster([0, 1, 2]);
+    test.createTopic('foo', [0, 1]);
+    for (const target of [[2, 1], [2, 1], null]) expect(test.reassign('foo', 0, target)).toBeNull();
+    expect(test.partition('foo').replicas.toSorted()).toEqual([0, 1]);
+  });
+
+  it('can take the place of another one', () => {
+    const test = cluster([0, 1, 2, 3, 4, 5]);
+    test.createTopic('foo', [0, 1]);
+    expect(test.reassign('foo', 0, [2, 3])).toBeNull();
+    expect(test.alterIsr('foo', 0, [0, 1, 2])).toBe('NONE');
+    expect(test.elect(PREFERRED, 'foo', 0)).toEqual([null]);
+    expect(test.reassign('foo', 0, [4, 5])).toBeNull();
+    expect(test.partition('foo')).toMatchObject({
+      ...{ leader: 2, replicas: [4, 5, 0, 1, 2, 3], removingReplicas: [0, 1, 2, 3], addingReplicas: [4, 5] },
+    });
+    expect(test.alterIsr('foo', 0, [0, 1, 2, 3, 4, 5])).toBe('NEW_LEADER_ELECTED');
+    expect(test.partition('foo')).toMatchObject({
+      leader: 4,
+      replicas: [4, 5],
+      removingReplicas: [],
+      addingReplicas: [],
+    });
+  });
+
+  it('back to the first replicas is complete at once', () => {
+    const test = cluster([0, 1, 2, 3]);
+    test.createTopic('foo', [0, 1]);
+    expect(test.reassign('foo', 0, [2, 3])).toBeNull();
+    expect(test.reassign('foo', 0, [0, 1])).toBeNull();
+    expect(test.partition('foo')).toMatchObject({ replicas: [0, 1], removingReplicas: [], addingReplicas: [] });
+  });
+});
+
+describe('a failed directory', () => {
+  it('takes its partitions out of the ISR', () => {
+    const test = new TestCluster();
+    test.register(1, { directories: [uuid('A', 1), uuid('B', 1)] });
+    test.register(2, { directories: [uuid('A', 2), uuid('B', 2)] });
+    test.unfence(1, 2);
+    test.createTopic('foo', [1, 2], [1, 2]);
+    const directories = [0, 1].map((partition) => test.partition('foo', partition).directories[0]);
+    expect(directories).toEqual([uuid('A', 1), uuid('B', 1)]);
+    test.heartbeat(1, { offlineLogDirs: [uuid('A', 1), uuid('A', 2)] });
+    expect(test.state.brokers.get(1)?.directories).toEqual([uuid('B', 1)]);
+    expect(test.state.brokers.get(2)?.directories).toEqual([uuid('A', 2), uuid('B', 2)]);
+    expect(test.partition('foo', 0)).toMatchObject({ leader: 2, isr: [2] });
+    expect(test.partition('foo', 1)).toMatchObject({ leader: 1, isr: [1, 2] });
+  });
+});
+
+describe('a controlled shutdown', () => {
+  it('is written before the leaderships move', () => {
+    const test = cluster([0, 1, 2]);
+    test.createTopic('foo', [0, 1, 2]);
+    const { records, answer } = test.heartbeat(0, { wantShutDown: true });
+    expect(records.map(({ type }) => type)).toEqual(['BrokerRegistrationChangeRecord', 'PartitionChangeRecord']);
+    expect(answer).toEqual({ isCaughtUp: true, isFenced: false, inControlledShutdown: true, shouldShutDown: false });
+    expect(test.state.brokers.get(0)).toMatchObject({ inControlledShutdown: true, fenced: false });
+    expect(test.partition('foo')).toMatchObject({ leader: 1, isr: [1, 2] });
+  });
+});

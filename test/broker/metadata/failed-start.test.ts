@@ -1,0 +1,51 @@
+import { expect, test } from 'vitest';
+import type { MetadataNodeOptions } from '../../../src/broker/metadata/metadata-node.ts';
+import { defaultSnapshotConfig } from '../../../src/broker/metadata/snapshot-generator.ts';
+import { SimulatedClock } from '../../../src/common/platform/clock.ts';
+import { type Fault, MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
+import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
+import { seededRandom } from '../../../src/common/platform/random.ts';
+import { config, startLife, startNode } from './test-node.ts';
+
+const DIRECTORY = '/data/__cluster_metadata-0';
+
+/** A disk with a metadata log, a snapshot of it, and one that was left half written. */
+async function usedDisk() {
+  const fs = new MemoryFileSystem();
+  const options: MetadataNodeOptions = {
+    ...{ nodeId: 1, logDirs: ['/data'], metadataLogDir: '/data', config, fs },
+    ...{ clock: new SimulatedClock(), random: seededRandom(1), logger: silentLogger, onFatal() {} },
+    snapshotConfig: { ...defaultSnapshotConfig, maxBytes: 1 },
+  };
+  const node = await startNode(options);
+  const life = await startLife(node, options);
+  await life.shutDown();
+  await node.close();
+  await fs.writeFile(`${DIRECTORY}/00000000000000000001-0000000001.checkpoint.part`, '');
+  return { fs, options };
+}
+
+test.each<Omit<Fault, 'code'>>([
+  { operation: 'read', path: /\.log$/ },
+  { operation: 'remove', path: /\.part$/ },
+  { operation: 'open', path: /\.checkpoint$/ },
+  { operation: 'read', path: /\.checkpoint$/ },
+  { operation: 'read', path: /quorum-state$/ },
+])('a node that cannot start leaves no file open: $operation $path fails', async (fault) => {
+  const { fs, options } = await usedDisk();
+  expect(fs.openPaths).toEqual([]);
+  fs.inject({ ...fault, code: 'EIO' });
+  await expect(startNode(options)).rejects.toThrow('EIO');
+  expect(fs.openPaths).toEqual([]);
+});
+
+test('a damaged metadata log is named, with what to do in a cluster', async () => {
+  const { fs, options } = await usedDisk();
+  const path = `${DIRECTORY}/00000000000000000000.log`;
+  const bytes = await fs.readFile(path);
+  bytes[30]! ^= 1;
+  await fs.writeFile(path, bytes);
+  await expect(startNode(options)).rejects.toThrow(
+    /damaged at offset 0 .*Restore the directory from a backup\. If other controllers run, .* start it with empty ones/,
+  );
+});

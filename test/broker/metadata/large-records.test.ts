@@ -1,0 +1,50 @@
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { openRaftLog } from '../../../src/broker/raft/open-raft-log.ts';
+import { requestsTo } from '../../support/controller.ts';
+import { TestNode } from './test-node.ts';
+
+/** Kafka's limit to a batch of the metadata log. */
+const MAX_BATCH_BYTES = 8 * 1024 * 1024;
+
+describe('a request that makes a record larger than any batch of the metadata log', () => {
+  let test: TestNode;
+  beforeEach(async () => {
+    test = new TestNode();
+    await test.startBroker({ openLog: openRaftLog });
+  });
+  afterEach(async () => {
+    await test.node.close();
+    test.remove();
+  });
+
+  const user = (name: string, saltBytes: number) => ({
+    deletions: [],
+    upsertions: [
+      { name, mechanism: 1, iterations: 4096, salt: Buffer.alloc(saltBytes), saltedPassword: Buffer.alloc(32) },
+    ],
+  });
+
+  it('is refused, and the node goes on', async () => {
+    const { controller } = test.node;
+    await expect(requestsTo(controller).alterScramCredentials(user('large', MAX_BATCH_BYTES))).rejects.toMatchObject({
+      error: 'RECORD_LIST_TOO_LARGE',
+    });
+    const renewers = Array.from({ length: 300 }, (_, i) => `User:${i}${'x'.repeat(30_000)}`);
+    await expect(
+      requestsTo(controller).createToken({ owner: 'User:a', requester: 'User:a', renewers, maxLifetimeMs: -1 }),
+    ).rejects.toMatchObject({ error: 'RECORD_LIST_TOO_LARGE' });
+    expect(await requestsTo(controller).alterScramCredentials(user('small', 16))).toEqual([
+      { user: 'small', error: null },
+    ]);
+    expect(test.failures).toEqual([]);
+    expect(Array.from(test.node.image().scramCredentials.values(), (each) => each.user)).toEqual(['small']);
+  });
+
+  it('is served when the record just fits', async () => {
+    const { controller } = test.node;
+    expect(await requestsTo(controller).alterScramCredentials(user('large', MAX_BATCH_BYTES - 1024))).toEqual([
+      { user: 'large', error: null },
+    ]);
+    expect(test.failures).toEqual([]);
+  });
+});

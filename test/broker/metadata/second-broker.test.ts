@@ -1,0 +1,523 @@
+/** What the controller decides when there is more than the broker of its own node. Expected values: Kafka's controller. */
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { registerBroker } from '../../../src/broker/metadata/control/broker-control.ts';
+import { brokerHeartbeat } from '../../../src/broker/metadata/control/broker-heartbeat.ts';
+import { AlterConfigOp } from '../../../src/broker/metadata/controller-requests.ts';
+import { supportedFeatures } from '../../../src/broker/metadata/features.ts';
+import { ConfigResource } from '../../../src/broker/metadata/image/image.ts';
+import type { MetadataNode } from '../../../src/broker/metadata/metadata-node.ts';
+import { requestsTo } from '../../support/controller.ts';
+import { config, TestNode } from './test-node.ts';
+
+const SECOND = 2;
+const THIRD = 3;
+const DIRECTORY = 'AAAAAAAAAAAAAAAAAAAAyQ';
+const UNCLEAN = 1;
+const PREFERRED = 0;
+
+/** Where a broker's heartbeats come from. */
+class Connection {
+  readonly session = {};
+  readonly #callbacks = new Set<() => void>();
+
+  onDisconnect(callback: () => void): () => void {
+    this.#callbacks.add(callback);
+    return () => void this.#callbacks.delete(callback);
+  }
+
+  close(): void {
+    for (const callback of this.#callbacks) callback();
+  }
+}
+
+let test: TestNode;
+let node: MetadataNode;
+let connection: Connection;
+/** Whether the ports of other brokers are closed. */
+let hasEnded: () => Promise<boolean>;
+beforeEach(async () => {
+  test = new TestNode();
+  connection = new Connection();
+  hasEnded = () => Promise.resolve(false);
+  node = await test.startBroker({ hasEnded: () => hasEnded() });
+  await requestsTo(node.controller).createTopics({
+    topics: [{ name: 'orders', numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] }],
+    validateOnly: false,
+  });
+});
+afterEach(async () => {
+  await node.close();
+  test.remove();
+});
+
+/** What the controller does by the clock is done, and answered, when this resolves. */
+async function pass(ms: number): Promise<void> {
+  await test.clock.advance(ms);
+  await requestsTo(node.controller).createTopics({ topics: [], validateOnly: true });
+}
+
+const partition = () => node.image().topicsByName.get('orders')!.partitions.get(0)!;
+
+async function register(
+  incarnationId = 'AAAAAAAAAAAAAAAAAAAAyA',
+  more: Partial<Parameters<typeof node.controller.registerBroker>[0]> = {},
+) {
+  const { brokerEpoch } = await node.controller.registerBroker({
+    brokerId: SECOND,
+    clusterId: node.clusterId,
+    incarnationId,
+    endpoints: [],
+    rack: null,
+    directories: [DIRECTORY],
+    features: supportedFeatures,
+    previousBrokerEpoch: -1,
+    ...more,
+  });
+  return brokerEpoch;
+}
+
+const registerThird = () =>
+  register('AAAAAAAAAAAAAAAAAAAAyQ', { brokerId: THIRD, directories: ['AAAAAAAAAAAAAAAAAAAAyg'] });
+
+function request(
+  brokerEpoch: number,
+  more: Partial<Parameters<typeof node.controller.brokerHeartbeat>[0]> = {},
+): Parameters<typeof node.controller.brokerHeartbeat>[0] {
+  return {
+    brokerId: SECOND,
+    brokerEpoch,
+    currentMetadataOffset: 1_000_000,
+    wantFence: false,
+    wantShutDown: false,
+    offlineLogDirs: [],
+    cordonedDirectories: null,
+    ...more,
+  };
+}
+
+function heartbeat(...args: Parameters<typeof request>) {
+  return node.controller.brokerHeartbeat(request(...args), connection);
+}
+
+async function reassign(replicas: readonly number[] | null, allowReplicationFactorChange = true) {
+  const [answer] = await requestsTo(node.controller).alterReassignments({
+    topics: [{ name: 'orders', partitions: [{ partitionIndex: 0, replicas }] }],
+    allowReplicationFactorChange,
+  });
+  return answer?.partitions[0]?.error?.error ?? null;
+}
+
+async function alterIsr(
+  newIsr: readonly number[],
+  change: Partial<Record<'leaderEpoch' | 'partitionEpoch', number>> = {},
+) {
+  const { leaderEpoch, partitionEpoch, leader } = partition();
+  const [topic] = await requestsTo(node.controller).alterPartitions({
+    brokerId: leader,
+    brokerEpoch: node.image().brokers.get(leader)!.epoch,
+    topics: [
+      {
+        topicId: node.image().topicsByName.get('orders')!.id,
+        partitions: [
+          {
+            partitionIndex: 0,
+            leaderEpoch,
+            partitionEpoch,
+            leaderRecoveryState: 0,
+            newIsr: newIsr.map((brokerId) => ({ brokerId, brokerEpoch: -1 })),
+            ...change,
+          },
+        ],
+      },
+    ],
+  });
+  return topic?.partitions[0]?.error;
+}
+
+async function elect(electionType: number) {
+  const [topic] = await requestsTo(node.controller).electLeaders({
+    electionType,
+    topics: [{ topic: 'orders', partitions: [0] }],
+  });
+  return topic?.partitions[0]?.error?.error ?? null;
+}
+
+describe('a reassignment', () => {
+  it('of several partitions spreads them over the log dirs of a broker', async () => {
+    const directories = [DIRECTORY, 'AAAAAAAAAAAAAAAAAAAAyg'];
+    await heartbeat(await register(undefined, { directories }));
+    const assignments = Array.from({ length: 6 }, (_, partitionIndex) => ({ partitionIndex, brokerIds: [1] }));
+    await requestsTo(node.controller).createTopics({
+      topics: [{ name: 'many', numPartitions: -1, replicationFactor: -1, assignments, configs: [] }],
+      validateOnly: false,
+    });
+    const partitions = assignments.map(({ partitionIndex }) => ({ partitionIndex, replicas: [SECOND] }));
+    await requestsTo(node.controller).alterReassignments({
+      topics: [{ name: 'many', partitions }],
+      allowReplicationFactorChange: true,
+    });
+    const places = [...node.image().topicsByName.get('many')!.partitions.values()].map(
+      ({ directories: each, replicas }) => each[replicas.indexOf(SECOND)],
+    );
+    expect(directories.map((id) => places.filter((place) => place === id).length)).toEqual([3, 3]);
+  });
+
+  it('adds the new replica first, and completes when the leader says it is in sync', async () => {
+    expect(await reassign([1, SECOND])).toBe('INVALID_REPLICA_ASSIGNMENT');
+    await heartbeat(await register());
+    const { leaderEpoch } = partition();
+    expect(await reassign([SECOND])).toBeNull();
+    expect(partition()).toMatchObject({
+      replicas: [SECOND, 1],
+      addingReplicas: [SECOND],
+      removingReplicas: [1],
+      isr: [1],
+      leader: 1,
+      leaderEpoch,
+    });
+    expect(await alterIsr([1, SECOND])).toBe('NEW_LEADER_ELECTED');
+    expect(partition()).toMatchObject({
+      replicas: [SECOND],
+      addingReplicas: [],
+      removingReplicas: [],
+      isr: [SECOND],
+      leader: SECOND,
+      leaderEpoch: leaderEpoch + 1,
+    });
+  });
+
+  it('that is called off leaves the partition as it was', async () => {
+    await heartbeat(await register());
+    const before = partition();
+    expect(await reassign(null)).toBe('NO_REASSIGNMENT_IN_PROGRESS');
+    await reassign([SECOND]);
+    expect(await reassign(null)).toBeNull();
+    const { replicas, isr, leader, directories } = before;
+    expect(partition()).toMatchObject({ replicas, isr, leader, directories, addingReplicas: [], removingReplicas: [] });
+  });
+
+  it('that only changes the order of the replicas completes immediately', async () => {
+    await heartbeat(await register());
+    await reassign([1, SECOND]);
+    expect(await alterIsr([1, SECOND])).toBe('NONE');
+    expect(await reassign([SECOND, 1])).toBeNull();
+    expect(partition()).toMatchObject({ replicas: [SECOND, 1], addingReplicas: [], leader: 1 });
+  });
+
+  it('may be kept from changing the replication factor', async () => {
+    await heartbeat(await register());
+    expect(await reassign([1, SECOND], false)).toBe('INVALID_REPLICATION_FACTOR');
+    expect(await reassign([SECOND], false)).toBeNull();
+  });
+});
+
+describe('the leader of a partition', () => {
+  beforeEach(async () => {
+    await heartbeat(await register());
+    await reassign([SECOND, 1]);
+    await alterIsr([1, SECOND]);
+  });
+
+  it('becomes the first replica in a preferred election', async () => {
+    expect(partition()).toMatchObject({ leader: 1, replicas: [SECOND, 1] });
+    expect(await elect(PREFERRED)).toBeNull();
+    expect(partition().leader).toBe(SECOND);
+    expect(await elect(PREFERRED)).toBe('ELECTION_NOT_NEEDED');
+    expect(await elect(UNCLEAN)).toBe('ELECTION_NOT_NEEDED');
+  });
+
+  it('does not change while the preferred one is fenced', async () => {
+    await pass(config.brokerSessionTimeoutMs * 2);
+    expect(node.image().brokers.get(SECOND)?.fenced).toBe(true);
+    expect(await elect(PREFERRED)).toBe('PREFERRED_LEADER_NOT_AVAILABLE');
+  });
+
+  it.each<[string, Parameters<typeof alterIsr>]>([
+    ['NOT_CONTROLLER', [[1], { leaderEpoch: 99 }]],
+    ['NOT_CONTROLLER', [[1], { partitionEpoch: 99 }]],
+    ['FENCED_LEADER_EPOCH', [[1], { leaderEpoch: -1 }]],
+    ['INVALID_UPDATE_VERSION', [[1], { partitionEpoch: 0 }]],
+    ['INVALID_REQUEST', [[SECOND]]],
+    ['INVALID_REQUEST', [[1, 3]]],
+    ['INVALID_REQUEST', [[1, 1]]],
+  ])('is answered %s for an ISR of %j', async (error, args) => {
+    expect(await alterIsr(...args)).toBe(error);
+    expect(partition().isr).toEqual([1, SECOND]);
+  });
+});
+
+describe('by the clock', () => {
+  /** Broker 2 is the preferred leader of the partition, and in sync. */
+  async function restartedWith(changes: Partial<typeof config>) {
+    await test.stopBroker();
+    node = await test.startBroker({ config: { ...config, ...changes } });
+    await heartbeat(await register());
+    await reassign([SECOND, 1]);
+    await alterIsr([1, SECOND]);
+    expect(partition()).toMatchObject({ leader: 1, replicas: [SECOND, 1] });
+  }
+
+  it('preferred leaders lead again', async () => {
+    await restartedWith({ leaderImbalanceCheckIntervalMs: 1000 });
+    await pass(1000);
+    expect(partition().leader).toBe(SECOND);
+  });
+
+  it('they do not, if auto.leader.rebalance.enable is false', async () => {
+    await restartedWith({ leaderImbalanceCheckIntervalMs: null });
+    await pass(1000);
+    expect(partition().leader).toBe(1);
+  });
+});
+
+describe('a partition without a leader', () => {
+  it('gets one by the clock, once its topic allows unclean elections', async () => {
+    await test.stopBroker();
+    node = await test.startBroker({ config: { ...config, uncleanLeaderElectionIntervalMs: 1000 } });
+    await heartbeat(await register());
+    await reassign([SECOND, 1]);
+    await alterIsr([1, SECOND]);
+    await elect(PREFERRED);
+    await alterIsr([SECOND]);
+    await pass(config.brokerSessionTimeoutMs * 2);
+    expect(partition()).toMatchObject({ leader: -1, elr: [SECOND] });
+    const configs = [{ name: 'unclean.leader.election.enable', configOperation: AlterConfigOp.SET, value: 'true' }];
+    const topic = { resourceType: ConfigResource.TOPIC, resourceName: 'orders', configs };
+    await requestsTo(node.controller).incrementalAlterConfigs([topic], false);
+    expect(partition().leader).toBe(-1);
+    expect(node.controller.uncleanElections).toBe(0);
+    await pass(1000);
+    expect(partition()).toMatchObject({ leader: 1, isr: [1], elr: [], leaderRecoveryState: 1 });
+    expect(node.controller.uncleanElections).toBe(1);
+  });
+});
+
+describe('a growing topic', () => {
+  it('gets a replica in the same batch that unfences the broker', async () => {
+    await test.stopBroker();
+    const growingTopics = [{ name: 'orders', replicationFactor: 3, minInsyncReplicas: null }];
+    node = await test.startBroker({ config: { ...config, growingTopics } });
+    const brokerEpoch = await register();
+    expect(partition()).toMatchObject({ replicas: [1], addingReplicas: [] });
+    const { offset } = node.image();
+    await heartbeat(brokerEpoch);
+    expect(partition()).toMatchObject({ leader: 1, isr: [1], addingReplicas: [SECOND] });
+    expect(node.image().offset).toBe(offset + 2);
+  });
+});
+
+describe('a broker that is silent', () => {
+  it('is fenced when its session is over, and may then begin a new life', async () => {
+    const brokerEpoch = await register();
+    await heartbeat(brokerEpoch);
+    await expect(register('AAAAAAAAAAAAAAAAAAAA0A')).rejects.toMatchObject({ error: 'DUPLICATE_BROKER_REGISTRATION' });
+    for (let i = 0; i < 3; i++) {
+      await pass(config.brokerSessionTimeoutMs / 2);
+      await heartbeat(brokerEpoch);
+    }
+    expect(node.image().brokers.get(SECOND)?.fenced).toBe(false);
+    await pass(config.brokerSessionTimeoutMs * 2);
+    expect(node.image().brokers.get(SECOND)?.fenced).toBe(true);
+    expect(node.image().brokers.get(1)?.fenced).toBe(false);
+    expect(await register('AAAAAAAAAAAAAAAAAAAA0A')).toBeGreaterThan(brokerEpoch);
+  });
+
+  it('is fenced also in a later term of the same controller', async () => {
+    await heartbeat(await register());
+    node.controller.revert();
+    await node.controller.activate([]);
+    await pass(config.brokerSessionTimeoutMs * 2);
+    expect(node.image().brokers.get(SECOND)?.fenced).toBe(true);
+  });
+
+  it('holds up the stop of another one until its session is over, and no longer', async () => {
+    const brokerEpoch = await register();
+    await heartbeat(brokerEpoch, { currentMetadataOffset: node.image().offset });
+    expect(partition().leader).toBe(1);
+    let isDone = false;
+    const stopping = test.life.shutDown().then(() => (isDone = true));
+    await pass(config.brokerSessionTimeoutMs / 2);
+    expect([isDone, node.image().brokers.get(1)?.fenced]).toEqual([false, false]);
+    for (let passedMs = 0; passedMs < config.brokerSessionTimeoutMs * 2 && !isDone; passedMs += 500) await pass(500);
+    expect([isDone, node.image().brokers.get(1)?.fenced]).toEqual([true, true]);
+    await stopping;
+  });
+});
+
+describe('a broker whose connection closes', () => {
+  const isFenced = () => node.image().brokers.get(SECOND)?.fenced;
+  const RESTARTED = 'AAAAAAAAAAAAAAAAAAAA0A';
+  const elsewhere = { directories: ['AAAAAAAAAAAAAAAAAAAAyw'] };
+
+  it('is fenced if its port is closed as well, and may register again', async () => {
+    const brokerEpoch = await register();
+    await heartbeat(brokerEpoch);
+    hasEnded = () => Promise.resolve(true);
+    connection.close();
+    await pass(0);
+    expect(isFenced()).toBe(true);
+    expect(await register(RESTARTED, elsewhere)).toBeGreaterThan(brokerEpoch);
+  });
+
+  it('keeps its session if its port is open, except if another process has its log dirs', async () => {
+    const brokerEpoch = await register();
+    await heartbeat(brokerEpoch);
+    connection.close();
+    await pass(config.brokerSessionTimeoutMs / 2);
+    expect(isFenced()).toBe(false);
+    await expect(register(RESTARTED, elsewhere)).rejects.toMatchObject({ error: 'DUPLICATE_BROKER_REGISTRATION' });
+    expect(await register(RESTARTED)).toBeGreaterThan(brokerEpoch);
+  });
+
+  it('is not fenced if it comes back in the meantime', async () => {
+    const brokerEpoch = await register();
+    await heartbeat(brokerEpoch);
+    let answer = (_hasEnded: boolean): void => {};
+    hasEnded = () =>
+      new Promise((resolve) => {
+        answer = resolve;
+      });
+    connection.close();
+    connection = new Connection();
+    await heartbeat(brokerEpoch);
+    answer(true);
+    await pass(0);
+    expect(isFenced()).toBe(false);
+    connection.close();
+    answer(true);
+    await pass(0);
+    expect(isFenced()).toBe(true);
+  });
+
+  it('is noticed by the next controller, too', async () => {
+    await heartbeat(await register());
+    node.controller.revert();
+    hasEnded = () => Promise.resolve(true);
+    await node.controller.activate([]);
+    expect(isFenced()).toBe(false);
+    await pass(100);
+    expect(isFenced()).toBe(true);
+    expect(node.image().brokers.get(1)?.fenced).toBe(false);
+  });
+});
+
+describe('brokers that are silent together', () => {
+  it('do not become leaders for each other', async () => {
+    await heartbeat(await register());
+    await heartbeat(await registerThird(), { brokerId: THIRD });
+    await reassign([SECOND, THIRD]);
+    await alterIsr([1, SECOND, THIRD]);
+    expect(partition()).toMatchObject({ leader: SECOND, isr: [SECOND, THIRD], replicas: [SECOND, THIRD] });
+    await pass(config.brokerSessionTimeoutMs * 2);
+    expect(partition().leader).toBe(-1);
+  });
+});
+
+describe('a registration', () => {
+  it('is refused for another cluster before anything else, and changes nothing', async () => {
+    await heartbeat(await register());
+    const other = { clusterId: 'another-cluster' };
+    await expect(register('AAAAAAAAAAAAAAAAAAAA0A', other)).rejects.toMatchObject({ error: 'INCONSISTENT_CLUSTER_ID' });
+    await node.close();
+    node = await test.start();
+    const { directories } = node.image().brokers.get(1)!;
+    const asOwn = register('AAAAAAAAAAAAAAAAAAAA0A', { brokerId: 1, directories, ...other });
+    await expect(asOwn).rejects.toMatchObject({ error: 'INCONSISTENT_CLUSTER_ID' });
+    expect(node.image().brokers.get(1)?.fenced).toBe(false);
+  });
+
+  it('may be followed by that of another life until the broker has been heard of', async () => {
+    const first = await register();
+    const second = await register('AAAAAAAAAAAAAAAAAAAA0A');
+    expect(second).toBeGreaterThan(first);
+    await heartbeat(second);
+    await expect(register()).rejects.toMatchObject({
+      error: 'DUPLICATE_BROKER_REGISTRATION',
+      message: expect.stringContaining('once the heartbeat manager expires'),
+    });
+  });
+
+  it('needs every level that is finalized, 0 included, and metadata.version', async () => {
+    const [metadataVersion, ...rest] = supportedFeatures;
+    const unknown = { name: 'nope.version', minSupportedVersion: 1, maxSupportedVersion: 2 };
+    await expect(register(undefined, { features: [...rest, unknown] })).rejects.toMatchObject({
+      error: 'UNSUPPORTED_VERSION',
+      message: expect.stringContaining('finalized version 0 of nope.version'),
+    });
+    await expect(register(undefined, { features: rest })).rejects.toMatchObject({ error: 'INVALID_REGISTRATION' });
+    await expect(register(undefined, { features: [metadataVersion!] })).rejects.toMatchObject({
+      error: 'UNSUPPORTED_VERSION',
+    });
+  });
+
+  it('that is repeated must be in the broker’s metadata before it is unfenced', async () => {
+    const brokerEpoch = await register();
+    expect(await register()).toBe(brokerEpoch);
+    const early = { currentMetadataOffset: brokerEpoch };
+    expect(await heartbeat(brokerEpoch, early)).toMatchObject({ isCaughtUp: false, isFenced: true });
+    const late = { currentMetadataOffset: node.image().offset };
+    expect(await heartbeat(brokerEpoch, late)).toMatchObject({ isCaughtUp: true, isFenced: false });
+  });
+
+  it('removes the broker from the ISR first if its last stop was not clean', async () => {
+    await heartbeat(await register());
+    await reassign([1, SECOND]);
+    await alterIsr([1, SECOND]);
+    const request = {
+      ...{ brokerId: SECOND, clusterId: node.clusterId, incarnationId: 'AAAAAAAAAAAAAAAAAAAA0A', endpoints: [] },
+      ...{ rack: null, directories: [DIRECTORY], features: supportedFeatures, previousBrokerEpoch: -1 },
+    };
+    const { records } = registerBroker(node.image(), config, request, { brokerEpoch: 99, hasSession: false });
+    expect(records.map(({ type }) => type)).toEqual(['PartitionChangeRecord', 'RegisterBrokerRecord']);
+  });
+});
+
+describe('a heartbeat', () => {
+  it('allows a shutdown when all other brokers know the new leaders', async () => {
+    const second = await register();
+    await heartbeat(second);
+    const third = await registerThird();
+    await heartbeat(third, { brokerId: THIRD, currentMetadataOffset: node.image().offset });
+    await reassign([SECOND, 1]);
+    await alterIsr([1, SECOND]);
+    await elect(PREFERRED);
+    expect(partition().leader).toBe(SECOND);
+    expect(await heartbeat(second, { wantShutDown: true })).toMatchObject({ isFenced: false, shouldShutDown: false });
+    expect(partition().leader).toBe(1);
+    expect(await heartbeat(second, { wantShutDown: true })).toMatchObject({ isFenced: false, shouldShutDown: false });
+    await heartbeat(third, { brokerId: THIRD, currentMetadataOffset: node.image().offset });
+    expect(await heartbeat(second, { wantShutDown: true })).toMatchObject({ isFenced: true, shouldShutDown: true });
+  });
+
+  it('of a fenced broker that wants to shut down is answered at once, and written down', async () => {
+    const brokerEpoch = await register();
+    const { offset } = node.image();
+    expect(await heartbeat(brokerEpoch, { wantShutDown: true })).toMatchObject({ shouldShutDown: true });
+    expect(node.image().offset).toBe(offset + 1);
+  });
+
+  it('writes that a broker is fenced before what else has changed', async () => {
+    const brokerEpoch = await register();
+    await heartbeat(brokerEpoch);
+    const { records } = brokerHeartbeat(
+      node.image(),
+      config,
+      request(brokerEpoch, { wantFence: true, cordonedDirectories: [DIRECTORY] }),
+      { registrationOffset: brokerEpoch, shutdownOffset: undefined, lowestActiveOffset: 0 },
+    );
+    expect(records.map(({ value }) => ('fenced' in value ? value.fenced : undefined))).toEqual([1, 0]);
+  });
+});
+
+describe('while nothing else is written', () => {
+  it('a NoOpRecord is, every metadata.max.idle.interval.ms, and none by default', async () => {
+    const idle = node.image().offset;
+    await pass(60_000);
+    expect(node.image().offset).toBe(idle);
+    await test.stopBroker();
+    node = await test.startBroker({ config: { ...config, metadataMaxIdleIntervalMs: 500 } });
+    const before = node.image().offset;
+    await pass(4000);
+    expect(node.image().offset).toBeGreaterThanOrEqual(before + 2);
+  });
+});

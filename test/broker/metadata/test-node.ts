@@ -1,0 +1,124 @@
+/** A metadata node over a temporary directory and a log in memory, that can be stopped, killed and started again. */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { KafkaError } from '../../../protocol/errors.ts';
+import { BrokerLifecycle } from '../../../src/broker/metadata/broker-lifecycle.ts';
+import type { ControllerConfig } from '../../../src/broker/metadata/controller-config.ts';
+import { MetadataNode, type MetadataNodeOptions } from '../../../src/broker/metadata/metadata-node.ts';
+import { SimulatedClock } from '../../../src/common/platform/clock.ts';
+import { NodeFileSystem } from '../../../src/common/platform/files/node-file-system.ts';
+import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
+import { seededRandom } from '../../../src/common/platform/random.ts';
+import { type FakeDisk, FakeRaftLog } from '../../support/fake-raft-log.ts';
+
+export const config: ControllerConfig = {
+  nodeId: 1,
+  brokerSessionTimeoutMs: 9000,
+  metadataMaxIdleIntervalMs: 0,
+  tokens: {
+    secretKey: 'secret',
+    maxLifetimeMs: 604_800_000,
+    expiryTimeMs: 86_400_000,
+    expiryCheckIntervalMs: 3_600_000,
+  },
+  numPartitions: 1,
+  defaultReplicationFactor: 1,
+  minInsyncReplicas: 1,
+  uncleanLeaderElectionEnable: false,
+  leaderImbalanceCheckIntervalMs: 300_000,
+  uncleanLeaderElectionIntervalMs: 300_000,
+  growingTopics: [],
+  validateConfigs(_type, _name, configs) {
+    for (const [key, value] of configs) {
+      if (key.startsWith('no.')) throw new KafkaError('INVALID_CONFIG', `Unknown topic config name: ${key}`);
+      if (value === 'bad') throw new KafkaError('INVALID_CONFIG', `Invalid value ${value} for configuration ${key}`);
+    }
+  },
+  isListConfig: (_type, key) => key === 'cleanup.policy',
+  defaultConfig: (_type, key) => (key === 'cleanup.policy' ? 'delete' : undefined),
+};
+
+const endpoints = [{ name: 'PLAINTEXT', host: 'localhost', port: 19192, securityProtocol: 0 }];
+
+/** A node whose metadata is loaded; one that cannot start is closed. */
+export async function startNode(options: MetadataNodeOptions): Promise<MetadataNode> {
+  const node = await MetadataNode.open(options);
+  try {
+    await node.ready();
+    return node;
+  } catch (failure) {
+    await node.close();
+    throw failure;
+  }
+}
+
+/** The node's broker, unfenced. It asks the controller of its own node. */
+export async function startLife(metadata: MetadataNode, options: MetadataNodeOptions): Promise<BrokerLifecycle> {
+  const { clock, random, logger, logDirs } = options;
+  const { controller } = metadata;
+  const times = { heartbeatIntervalMs: 2000, registrationTimeoutMs: 60_000 };
+  const life = new BrokerLifecycle({ metadata, controller, isCordoned: () => false, ...times, clock, random, logger });
+  await life.register({ endpoints, rack: null, logDirs, haveLostRecords: false });
+  await life.unfence();
+  return life;
+}
+
+export class TestNode {
+  readonly directory = mkdtempSync(join(tmpdir(), 'samsa-metadata-'));
+  readonly logDir = join(this.directory, 'data');
+  readonly disk: FakeDisk = { bytes: Buffer.alloc(0) };
+  readonly fs = new NodeFileSystem();
+  readonly clock = new SimulatedClock();
+  readonly failures: Error[] = [];
+  #random = seededRandom(1);
+  log!: FakeRaftLog;
+  node!: MetadataNode;
+  /** Of the node's broker. */
+  life!: BrokerLifecycle;
+
+  options(overrides: Partial<MetadataNodeOptions> = {}): MetadataNodeOptions {
+    return {
+      nodeId: 1,
+      logDirs: [this.logDir],
+      metadataLogDir: this.logDir,
+      controllerEndpoints: [{ name: 'CONTROLLER', host: 'localhost', port: 19193, securityProtocol: 0 }],
+      config,
+      fs: this.fs,
+      clock: this.clock,
+      random: this.#random,
+      logger: silentLogger,
+      openLog: async () => {
+        this.log = new FakeRaftLog(this.disk);
+        return this.log;
+      },
+      onFatal: (failure) => this.failures.push(failure),
+      ...overrides,
+    };
+  }
+
+  async start(overrides: Partial<MetadataNodeOptions> = {}): Promise<MetadataNode> {
+    this.node = await startNode(this.options(overrides));
+    return this.node;
+  }
+
+  /** As a broker starts. */
+  async startBroker(overrides: Partial<MetadataNodeOptions> = {}): Promise<MetadataNode> {
+    const node = await this.start(overrides);
+    await this.fs.remove(join(this.logDir, '.kafka_cleanshutdown'));
+    this.life = await startLife(node, this.options(overrides));
+    return node;
+  }
+
+  /** As a broker stops, the log manager's mark included. */
+  async stopBroker(): Promise<void> {
+    await this.life.shutDown();
+    const brokerEpoch = this.life.epoch;
+    await this.fs.writeFile(join(this.logDir, '.kafka_cleanshutdown'), JSON.stringify({ version: 0, brokerEpoch }));
+    await this.node.close();
+  }
+
+  remove(): void {
+    rmSync(this.directory, { recursive: true });
+  }
+}

@@ -1,0 +1,83 @@
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { nextVoterChange, type QuorumSeat } from '../../../src/broker/metadata/control/voter-choice.ts';
+
+/**
+ * `A1` is the voter 1 on the machine a, `a1` has no vote. `?` is away, `!` lost, `@x` in the rack x. The first one leads.
+ */
+function seatsOf(text: string): QuorumSeat[] {
+  return text.split(' ').map((word, at) => {
+    const [, machine, id, mark, rack] = /^(\w)(\d+)([?!])?(?:@(\w))?$/.exec(word)!;
+    return {
+      id: Number(id),
+      directoryId: `directory${at}`,
+      machine: machine!.toLowerCase(),
+      rack: rack ?? null,
+      isVoter: machine !== machine!.toLowerCase(),
+      state: mark === '?' ? 'away' : mark === '!' ? 'lost' : 'ready',
+    };
+  });
+}
+
+/** Makes changes until there is none. Returns them, and the voters after each. */
+function follow(first: readonly QuorumSeat[]) {
+  const steps: { name: string; voters: QuorumSeat[] }[] = [];
+  for (let seats = first; ; ) {
+    const change = nextVoterChange(seats, first[0]!.id);
+    if (change === undefined) return steps;
+    if (steps.length > 2 * seats.length) throw new Error('the changes do not end');
+    const isVoter = change.kind === 'add';
+    seats = seats.map((seat) => (seat === change.seat ? { ...seat, isVoter } : seat));
+    steps.push({ name: `${isVoter ? '+' : '-'}${change.seat.id}`, voters: seats.filter((seat) => seat.isVoter) });
+  }
+}
+
+test.each([
+  ['one machine keeps three voters', 'A1 A2 A3', ''],
+  ['one machine gets three voters', 'A1 a2 a3', '+2 +3'],
+  ['two voters are worse than one', 'A1 a2', ''],
+  ['a second machine gets no vote', 'A1 b2', ''],
+  ['a second machine changes nothing for three voters', 'A1 A2 A3 b4 b5 b6', ''],
+  ['a third machine spreads one voter', 'A1 b2 c3', '+2 +3'],
+  ['a third machine spreads three voters, and the leader stays', 'A2 A1 A3 b4 b5 c6', '+4 +6 -1 -3'],
+  ['a third machine must be ready', 'A1 b2 c3?', ''],
+  ['a fourth machine is a spare', 'B2 C3 D4 a1', ''],
+  ['a voter that is away is awaited', 'A1 B2 C3? d4', ''],
+  ['a lost voter leaves before its successor comes', 'A1 B2 C3! d4', '-3 +4'],
+  ['a lost voter stays without a further machine', 'A1 a4 a5 B2 C3!', ''],
+  ['a voter with a new directory is replaced at once', 'A1 B2 C3? c3', '-3 +3'],
+  ['the last two machines have one voter', 'B2 A1', '-1'],
+  ['nothing changes without a majority', 'A1 B2! C3! d4 e5', ''],
+  ['racks count if there are enough', 'A1@x B2@x C3@y d4@z', '+4 -2'],
+  ['machines count if there are too few racks', 'A1@x b2@x c3@x', '+2 +3'],
+])('%s', (_, seats, changes) => {
+  expect(
+    follow(seatsOf(seats))
+      .map(({ name }) => name)
+      .join(' '),
+  ).toBe(changes);
+});
+
+test('from any state the changes end, keep the leader and a ready majority, and leave no machine two of spread voters', () => {
+  const seat = fc.tuple(
+    fc.constantFrom(...'abcdABCD'),
+    fc.constantFrom('', '', '', '?', '!'),
+    fc.constantFrom('', '@x', '@y', '@z'),
+  );
+  fc.assert(
+    fc.property(fc.array(seat, { maxLength: 8 }), (others) => {
+      const seats = seatsOf(['A1', ...others.map(([at, mark, rack], id) => `${at}${id + 2}${mark}${rack}`)].join(' '));
+      const steps = follow(seats);
+      for (const { voters } of steps) {
+        expect(voters[0]!.id).toBe(1);
+        expect(2 * voters.filter(({ state }) => state === 'ready').length).toBeGreaterThan(voters.length);
+      }
+      const last = steps.at(-1)?.voters ?? seats.filter(({ isVoter }) => isVoter);
+      if (last.some(({ state }) => state !== 'ready')) return;
+      const machines = new Set(seats.flatMap(({ state, machine }) => (state === 'ready' ? [machine] : [])));
+      expect([1, 3]).toContain(last.length);
+      expect(new Set(last.map(({ machine }) => machine)).size).toBe(machines.size >= 3 ? 3 : 1);
+    }),
+    { numRuns: 2000 },
+  );
+});

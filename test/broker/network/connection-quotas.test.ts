@@ -1,0 +1,126 @@
+import { expect, it } from 'vitest';
+import { ConnectionQuotas } from '../../../src/broker/network/connection-quotas.ts';
+import { type ConnectionLimits, defaultNetLimits } from '../../../src/broker/network/limits.ts';
+import type { ListenerConfig } from '../../../src/common/net/connection.ts';
+import { SimulatedClock } from '../../../src/common/platform/clock.ts';
+
+const clients: ListenerConfig = { name: 'CLIENTS', host: null, port: 0, securityProtocol: 'PLAINTEXT' };
+const others: ListenerConfig = { ...clients, name: 'OTHERS' };
+const brokers: ListenerConfig = { ...clients, name: 'BROKERS', isOnlyForBrokers: true };
+
+function withLimits(
+  limits: Partial<ConnectionLimits>,
+  addressThrottleMs = (_ip: string): number => 0,
+  maxDescriptors?: number,
+) {
+  const clock = new SimulatedClock();
+  const windows = defaultNetLimits.rateWindows;
+  const quotas = new ConnectionQuotas({
+    limits: { ...defaultNetLimits, ...limits },
+    windows,
+    clock,
+    addressThrottleMs,
+    maxDescriptors,
+  });
+  const admitted: (() => void)[] = [];
+  const refused: string[] = [];
+  const connect = (count: number, listener = clients, ip = '10.0.0.1'): void => {
+    for (let i = 0; i < count; i++) {
+      quotas.arrive({ ip, admit: (release) => admitted.push(release), refuse: (why) => refused.push(why) }, listener);
+    }
+  };
+  return { quotas, clock, admitted, refused, connect };
+}
+
+it("connections above the broker's rate wait, and those of other brokers do not", async () => {
+  const { connect, admitted, refused, clock } = withLimits({ maxCreationRate: 5 });
+  connect(900);
+  // The burst of ten windows.
+  expect(admitted.length).toBe(50);
+  connect(100, brokers);
+  expect(admitted.length).toBe(150);
+  await clock.advance(120_000);
+  expect((admitted.length - 150) / 120).toBeGreaterThan(4.5);
+  expect((admitted.length - 150) / 120).toBeLessThan(5.5);
+  expect(refused).toEqual([]);
+});
+
+it("a listener's limits concern only that listener", () => {
+  const ofListeners = new Map([
+    ['CLIENTS', { maxConnections: 2, maxCreationRate: undefined }],
+    ['BROKERS', { maxConnections: undefined, maxCreationRate: 1 }],
+  ]);
+  const { connect, admitted, refused } = withLimits({ ofListeners, maxConnectionsPerIp: 100 });
+  connect(3);
+  admitted[0]!();
+  connect(1);
+  connect(20, others);
+  connect(20, brokers);
+  expect(admitted.length).toBe(3 + 20 + 10);
+  expect(refused).toEqual(['listener.name.clients.max.connections of 2 is reached']);
+});
+
+it('brokers can connect when clients have used up max.connections', () => {
+  const { connect, admitted, refused } = withLimits({ maxConnections: 1 });
+  connect(2);
+  connect(1, brokers);
+  expect([admitted.length, refused]).toEqual([2, ['max.connections of 1 is reached']]);
+});
+
+it('a connection above the rate of its address is held and closed, and does not delay others', async () => {
+  const { connect, admitted, refused, clock } = withLimits({ maxCreationRate: 1 }, (ip) =>
+    ip === '10.0.0.1' ? 300 : 0,
+  );
+  connect(50);
+  connect(10, clients, '10.0.0.2');
+  expect([admitted.length, refused.length]).toEqual([10, 0]);
+  await clock.advance(300);
+  expect([admitted.length, refused.length]).toEqual([10, 50]);
+});
+
+it('the line is limited, and a stop closes its connections once', async () => {
+  const { connect, admitted, refused, quotas, clock } = withLimits({ maxCreationRate: 1 });
+  connect(2000);
+  expect(refused.length).toBe(2000 - 10 - 1024);
+  quotas.stop('CLIENTS');
+  await clock.advance(5000);
+  expect([admitted.length, refused.length]).toEqual([10, 1990]);
+});
+
+it.each([
+  ['max.connections', { maxConnections: 100 }, undefined],
+  [
+    'a listener limit',
+    { ofListeners: new Map([['CLIENTS', { maxConnections: 100, maxCreationRate: undefined }]]) },
+    undefined,
+  ],
+  ['the file descriptors', {}, 100],
+])('one address cannot take all of %s', (_, limits, maxDescriptors) => {
+  const { connect, admitted, refused } = withLimits(limits, undefined, maxDescriptors);
+  connect(100);
+  expect(admitted).toHaveLength(80);
+  expect(refused[0]).toContain('its address has used up its share');
+  connect(1, clients, '10.0.0.2');
+  connect(100, brokers);
+  expect(admitted).toHaveLength(181);
+});
+
+it('the addresses of an IPv6 /64 have one share', () => {
+  const { connect, admitted } = withLimits({ maxConnections: 100 });
+  for (let i = 0; i < 100; i++) connect(1, clients, `2001:db8:0:0:0:0:0:${i}`);
+  expect(admitted).toHaveLength(80);
+});
+
+it('max.connections.per.ip replaces the dynamic share', () => {
+  const { connect, admitted } = withLimits({ maxConnections: 100, maxConnectionsPerIp: 100 });
+  connect(100);
+  expect(admitted).toHaveLength(100);
+});
+
+it('one address cannot fill the queue of connections that wait for the rate', () => {
+  const { connect, refused } = withLimits({ maxCreationRate: 1 });
+  connect(2000);
+  const before = refused.length;
+  connect(1, clients, '10.0.0.2');
+  expect([before > 0, refused.length]).toEqual([true, before]);
+});

@@ -1,0 +1,80 @@
+import { execFile } from 'node:child_process';
+import { connect as connectTls } from 'node:tls';
+import { promisify } from 'node:util';
+import { describe, expect, it, test } from 'vitest';
+import { SimulatedClock } from '../../../src/common/platform/clock.ts';
+import { plaintext, startServer, TestClient } from './support.ts';
+
+const HTTP = 'an HTTP client connected to the Kafka listener PLAINTEXT. HTTP is on http://localhost:8082.';
+const neverAsked = () => {
+  throw new Error('no request came');
+};
+
+describe('a client of another protocol is named in the log, and its connection is closed', () => {
+  it.each([
+    ['HTTP/1.1', 'DELETE /topics/a HTTP/1.1\r\nHost: a\r\n\r\n', HTTP],
+    // RFC 9113, 3.4.
+    ['HTTP/2', 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n', HTTP],
+    // RFC 4253, 4.2.
+    ['SSH', 'SSH-2.0-OpenSSH_9.6\r\n', 'an SSH client connected to the Kafka listener PLAINTEXT.'],
+    // HAProxy's proxy-protocol.txt, 2.1 and 2.2.
+    ['PROXY 1', 'PROXY TCP4 10.0.0.1 10.0.0.2 5000 9092\r\n', /^a proxy sent a header of the PROXY protocol to/],
+    ['PROXY 2', '\r\n\r\n\0\r\nQUIT\n\x21\x11\0\f', /^a proxy sent a header of the PROXY protocol to/],
+    ['Redis', '*1\r\n$4\r\nPING\r\n', /^a client that does not speak Kafka's protocol connected to/],
+  ])('%s', async (_name, greeting, line) => {
+    const { port, warnings } = await startServer(neverAsked);
+    const client = await TestClient.connect(port);
+    client.send(Buffer.from(greeting, 'latin1'));
+    await client.closed;
+    expect(warnings()).toEqual([typeof line === 'string' ? line : expect.stringMatching(line)]);
+  });
+
+  it('TLS', async () => {
+    const { port, warnings } = await startServer(neverAsked);
+    await new Promise<void>((resolve) => {
+      connectTls({ host: '127.0.0.1', port, rejectUnauthorized: false }).on('error', () => resolve());
+    });
+    expect(warnings()).toEqual([
+      'a client began TLS on the listener PLAINTEXT, which does not speak it. A Kafka client needs security.protocol=PLAINTEXT there.',
+    ]);
+  });
+
+  it('also if its first bytes arrive one by one, with any frame size limit', async () => {
+    const { port, warnings } = await startServer(neverAsked, { limits: { socketRequestMaxBytes: 2 ** 31 - 1 } });
+    const client = await TestClient.connect(port);
+    for (const byte of Buffer.from('GET')) {
+      client.send(Buffer.of(byte));
+      await new Promise((resolve) => setImmediate(resolve));
+    }
+    client.send(Buffer.from(' / HTTP/1.1\r\n\r\n'));
+    await client.closed;
+    expect(warnings()).toEqual([HTTP]);
+  });
+});
+
+test('curl gets the address of the HTTP listener', async () => {
+  const { port } = await startServer(neverAsked);
+  const { stdout } = await promisify(execFile)('curl', ['--silent', '--include', `http://127.0.0.1:${port}/topics`]);
+  expect(stdout).toMatch(/^HTTP\/1\.1 400 Bad Request\r\n/);
+  expect(stdout).toMatch(
+    /\r\n\r\nThis port speaks Kafka's protocol, not HTTP\. HTTP is on http:\/\/localhost:8082\.\n$/,
+  );
+});
+
+test('clients that try again and again are logged once a minute for each listener and protocol', async () => {
+  const clock = new SimulatedClock();
+  const other = { ...plaintext, name: 'OTHER' };
+  const { bound, logger } = await startServer(neverAsked, { clock, listeners: [plaintext, other] });
+  const get = async (at: number): Promise<void> => {
+    const client = await TestClient.connect(bound[at]!.port);
+    client.send(Buffer.from('GET / HTTP/1.1\r\n\r\n'));
+    await client.closed;
+  };
+  const lines = () => logger.lines.filter(({ level }) => level === 'warn');
+  for (const at of [0, 0, 1, 0]) await get(at);
+  expect(lines()).toHaveLength(2);
+  await clock.advance(60_000);
+  await get(0);
+  expect(lines()).toHaveLength(3);
+  expect(lines()[2]?.fields).toMatchObject({ leftOut: 2 });
+});

@@ -1,0 +1,151 @@
+/** `AnswerTurn.pause`: a client over its quota gets its answer at once, and is then not read for a time. */
+import { expect, test } from 'vitest';
+import type { NetLimits } from '../../../src/broker/network/limits.ts';
+import type { FrameHandler } from '../../../src/common/net/connection.ts';
+import { SimulatedClock } from '../../../src/common/platform/clock.ts';
+import { framed, HeldRequests, startServer, TestClient, type TestServer } from './support.ts';
+
+interface Fixture extends TestServer {
+  readonly clock: SimulatedClock;
+  readonly held: HeldRequests;
+  readonly started: string[];
+  /** Resolves after another connection was served many times, so that all that can happen has happened. */
+  turns(): Promise<void>;
+}
+
+/** Echoes. `pause N` pauses for N ms; `held …` is answered by the test, after a pause of 100 ms was asked for. */
+async function start(limits: Partial<NetLimits> = {}): Promise<Fixture> {
+  const clock = new SimulatedClock();
+  const held = new HeldRequests();
+  const started: string[] = [];
+  const handler: FrameHandler = (frame, _connection, turn) => {
+    const [command, ms] = frame.toString().split(' ');
+    if (command === 'turn') return [frame];
+    started.push(frame.toString('latin1', 0, 20));
+    if (command === 'pause' || command === 'silent') turn.pause(Number(ms));
+    if (command === 'silent') return null;
+    if (command !== 'held') return [frame];
+    turn.pause(100);
+    return held.handler(frame);
+  };
+  const server = await startServer(handler, { clock, limits });
+  const turns = async (): Promise<void> => {
+    const other = await TestClient.connect(server.port);
+    for (let turn = 0; turn < 50; turn++) {
+      other.send(framed('turn'));
+      expect(await other.text()).toBe('turn');
+    }
+    other.socket.destroy();
+  };
+  return { ...server, clock, held, started, turns };
+}
+
+test('the answer is sent at once, and the next request starts after the pause', async () => {
+  const { port, clock, started, turns } = await start();
+  const client = await TestClient.connect(port);
+  client.send(Buffer.concat(['pause 1000', 'next'].map(framed)));
+  expect(await client.text()).toBe('pause 1000');
+  await clock.advance(999);
+  await turns();
+  expect(started).toEqual(['pause 1000']);
+  await clock.advance(1);
+  expect(await client.text()).toBe('next');
+});
+
+test('the connection is not read during the pause, and everything arrives afterwards', async () => {
+  const { port, server, clock, turns } = await start();
+  const client = await TestClient.connect(port);
+  client.send(framed('pause 1000'));
+  await client.text();
+  const large = Buffer.alloc(20_000_000, 7);
+  client.send(framed(large));
+  await turns();
+  expect(server.queuedRequestBytes).toBe(0);
+  await clock.advance(1000);
+  expect((await client.frame()).equals(large)).toBe(true);
+});
+
+test('the time begins when the answer is sent, and no request starts before', async () => {
+  const { port, clock, held, started, turns } = await start();
+  const client = await TestClient.connect(port);
+  client.send(Buffer.concat(['held', 'next'].map(framed)));
+  await held.started(1);
+  await clock.advance(5000);
+  held.answer('held');
+  expect(await client.text()).toBe('answer to held');
+  await clock.advance(99);
+  await turns();
+  expect(started).toEqual(['held']);
+  await clock.advance(1);
+  expect(await client.text()).toBe('next');
+});
+
+test('a request without an answer pauses as well', async () => {
+  const { port, clock, started, turns } = await start();
+  const client = await TestClient.connect(port);
+  client.send(Buffer.concat(['silent 1000', 'next'].map(framed)));
+  await turns();
+  expect(started).toEqual(['silent 1000']);
+  await clock.advance(1000);
+  expect(await client.text()).toBe('next');
+});
+
+test('of two pauses the longer one counts, and requests in flight are answered meanwhile', async () => {
+  const clock = new SimulatedClock();
+  const turnOf = new Map<string, (ms: number) => void>();
+  const held = new HeldRequests();
+  const { port } = await startServer(
+    (frame, _connection, turn) => {
+      turnOf.set(frame.toString(), (ms) => turn.pause(ms));
+      return frame.toString() === 'next' ? [frame] : held.handler(frame);
+    },
+    { clock },
+  );
+  const client = await TestClient.connect(port);
+  client.send(Buffer.concat(['a', 'b', 'c'].map(framed)));
+  await held.started(3);
+  turnOf.get('a')!(1000);
+  held.answer('a');
+  expect(await client.text()).toBe('answer to a');
+  turnOf.get('b')!(100);
+  held.answer('b');
+  expect(await client.text()).toBe('answer to b');
+  client.send(framed('next'));
+  await clock.advance(999);
+  held.answer('c');
+  expect(await client.text()).toBe('answer to c');
+  expect(turnOf.has('next')).toBe(false);
+  await clock.advance(1);
+  expect(await client.text()).toBe('next');
+});
+
+test('a stop does not wait for the pause: requests that have arrived are answered', async () => {
+  const { port, server } = await start();
+  const client = await TestClient.connect(port);
+  client.send(Buffer.concat(['pause 1000000', 'pause 2000000', 'next'].map(framed)));
+  expect(await client.text()).toBe('pause 1000000');
+  const stopped = server.stop(60_000);
+  expect([await client.text(), await client.text()]).toEqual(['pause 2000000', 'next']);
+  client.socket.end();
+  await stopped;
+  expect(server.connectionCount).toBe(0);
+});
+
+test('connections.max.idle.ms closes a connection during its pause', async () => {
+  const { port, clock } = await start({ connectionsMaxIdleMs: 10_000 });
+  const client = await TestClient.connect(port);
+  client.send(framed('pause 1000000'));
+  await client.text();
+  await clock.advance(10_010);
+  await client.closed;
+});
+
+test('a client that hangs up during its pause is forgotten at the end of it', async () => {
+  const { port, server, clock } = await start();
+  const client = await TestClient.connect(port);
+  client.send(framed('pause 1000'));
+  await client.text();
+  client.socket.destroy();
+  await clock.advance(1000);
+  while (server.connectionCount > 0) await new Promise((resolve) => setImmediate(resolve));
+});

@@ -1,0 +1,178 @@
+import { once } from 'node:events';
+import { type AddressInfo, connect as connectTcp, createServer, type Socket } from 'node:net';
+import { type ConnectionOptions, connect, type TLSSocket } from 'node:tls';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import type { ListenerConfig } from '../../../src/common/net/connection.ts';
+import { SimulatedClock } from '../../../src/common/platform/clock.ts';
+import { seededRandom } from '../../../src/common/platform/random.ts';
+import { authority } from '../../support/certificates.ts';
+import { echo, framed, plaintext, startServer, TestClient } from './support.ts';
+
+const { cert, key } = authority().issue({ CN: 'broker' });
+const ssl: ListenerConfig = {
+  ...plaintext,
+  name: 'SSL',
+  securityProtocol: 'SSL',
+  tls: { cert, key, minVersion: 'TLSv1.2', maxVersion: 'TLSv1.3', clientAuth: 'none' },
+};
+
+/** A client whose handshake is done. */
+async function tlsClient(port: number, options: ConnectionOptions = {}): Promise<TLSSocket> {
+  const socket = connect({ host: '127.0.0.1', port, ca: cert, rejectUnauthorized: false, ...options });
+  onTestFinished(() => void socket.destroy());
+  await once(socket, 'secureConnect');
+  socket.on('error', () => {});
+  return socket;
+}
+
+/** Sends text, and resolves with what is answered. */
+async function echoed(socket: TLSSocket, text: string): Promise<string> {
+  const answer = once(socket, 'data');
+  socket.write(framed(text));
+  return ((await answer)[0] as Buffer).subarray(4).toString();
+}
+
+/**
+ * What a client of TLS says first. Newer versions of OpenSSL also send a key of ML-KEM, which has 1,200 bytes that all
+ * count alike.
+ */
+async function clientHello(): Promise<Buffer> {
+  const server = createServer();
+  onTestFinished(() => void server.close());
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const { port } = server.address() as AddressInfo;
+  const accepted = once(server, 'connection');
+  const client = connect({ host: '127.0.0.1', port, servername: 'localhost', ecdhCurve: 'X25519' });
+  client.on('error', () => {});
+  const [socket] = (await accepted) as [Socket];
+  const [hello] = await once(socket, 'data');
+  socket.destroy();
+  client.destroy();
+  return hello as Buffer;
+}
+
+describe('a handshake that stands still', () => {
+  test('is closed for a new connection when 1,024 handshakes are under way, the oldest first', async () => {
+    const { server, port, warnings } = await startServer(echo, { listeners: [ssl] });
+    const clients = await Promise.all(Array.from({ length: 1024 }, () => TestClient.connect(port)));
+    while (server.connectionCount < 1024) await new Promise(setImmediate);
+    expect(await echoed(await tlsClient(port), 'let in')).toBe('let in');
+    await Promise.race(clients.map(({ closed }) => closed));
+    expect(warnings()).toEqual([
+      'TLS handshake failed: 1024 are under way, and it was the oldest of the address with most',
+    ]);
+    expect(server.connectionCount).toBe(1024);
+  });
+
+  test('is cut off after ten seconds, and counted', async () => {
+    const clock = new SimulatedClock();
+    const { server, port, warnings } = await startServer(echo, { listeners: [ssl], clock });
+    const client = await TestClient.connect(port);
+    while (server.connectionCount === 0) await new Promise(setImmediate);
+    await clock.advance(10_000);
+    await client.closed;
+    expect(warnings()).toEqual(['TLS handshake failed: it was not done within 10000 ms']);
+    expect(server.connections).toMatchObject([{ open: 0, accepted: 1, failedHandshakes: 1 }]);
+    expect(server.connectionCount).toBe(0);
+  });
+
+  test('counts towards max.connections', async () => {
+    const { server, port, warnings } = await startServer(echo, { listeners: [ssl], limits: { maxConnections: 1 } });
+    await TestClient.connect(port);
+    while (server.connectionCount === 0) await new Promise(setImmediate);
+    const second = await TestClient.connect(port);
+    await second.closed;
+    expect(warnings()).toEqual(['connection is refused: max.connections of 1 is reached']);
+  });
+});
+
+test('an idle connection is closed after connections.max.idle.ms', async () => {
+  const clock = new SimulatedClock();
+  const limits = { connectionsMaxIdleMs: 60_000 };
+  const { port, server } = await startServer(echo, { listeners: [ssl], clock, limits });
+  const socket = await tlsClient(port);
+  expect(await echoed(socket, 'x')).toBe('x');
+  const closed = new Promise((resolve) => socket.once('close', resolve));
+  await clock.advance(59_000);
+  expect(await echoed(socket, 'y')).toBe('y');
+  await clock.advance(59_000);
+  expect(server.connectionCount).toBe(1);
+  await clock.advance(2_000);
+  await closed;
+  expect(server.connectionCount).toBe(0);
+});
+
+describe('a client that breaks the protocol loses its own connection and disturbs no other', () => {
+  async function withWitness(attack: (port: number) => Promise<void>) {
+    const { server, port, logger } = await startServer(echo, { listeners: [ssl] });
+    const witness = await tlsClient(port);
+    await attack(port);
+    expect(await echoed(witness, 'still here')).toBe('still here');
+    expect(await echoed(await tlsClient(port), 'and new ones')).toBe('and new ones');
+    while (server.connectionCount > 2) await new Promise(setImmediate);
+    expect(logger.lines.filter(({ level }) => level === 'error')).toEqual([]);
+    return server;
+  }
+
+  /** Sends bytes, hangs up, and resolves when that is done; with `waits`, when the server has hung up. */
+  async function say(port: number, bytes: Buffer, waits = false): Promise<void> {
+    const client = await TestClient.connect(port);
+    await client.sent(bytes).catch(() => {});
+    if (!waits) client.socket.destroy();
+    await client.closed;
+  }
+
+  test('by garbage', async () => {
+    const random = seededRandom(7);
+    const server = await withWitness(async (port) => {
+      for (let i = 0; i < 200; i++) await say(port, random.bytes(1 + Math.floor(random.float() * 600)));
+    });
+    expect(server.connections[0]?.failedHandshakes).toBe(200);
+  });
+
+  test('by half a hello, cut anywhere', async () => {
+    const hello = await clientHello();
+    const server = await withWitness(async (port) => {
+      for (let length = 1; length < hello.length; length++) await say(port, hello.subarray(0, length));
+    });
+    expect(server.connections[0]?.failedHandshakes).toBe(hello.length - 1);
+  });
+
+  test('by a hello with any byte changed', { tags: 'long' }, async () => {
+    const hello = await clientHello();
+    await withWitness(async (port) => {
+      for (let at = 0; at < hello.length; at++) {
+        const changed = Buffer.from(hello);
+        changed[at] = changed[at]! ^ (1 << (at % 8));
+        await say(port, changed);
+      }
+    });
+  });
+
+  test.each(['TLSv1.2', 'TLSv1.3'] as const)(
+    'by bytes that are no record, after a handshake of %s',
+    async (version) => {
+      await withWitness(async (port) => {
+        for (const bytes of [Buffer.from('00000004beef', 'hex'), Buffer.from('1703030010'.padEnd(42, 'ab'), 'hex')]) {
+          const raw: Socket = connectTcp({ host: '127.0.0.1', port });
+          const socket = connect({ socket: raw, rejectUnauthorized: false, minVersion: version, maxVersion: version });
+          socket.on('error', () => {});
+          await once(socket, 'secureConnect');
+          expect(await echoed(socket, 'before')).toBe('before');
+          const closed = new Promise((resolve) => socket.once('close', resolve));
+          raw.write(bytes);
+          await closed;
+        }
+      });
+    },
+  );
+
+  test('by asking for another handshake', async () => {
+    await withWitness(async (port) => {
+      const socket = await tlsClient(port, { maxVersion: 'TLSv1.2' });
+      const closed = new Promise((resolve) => socket.once('close', resolve));
+      socket.renegotiate({}, () => {});
+      await closed;
+    });
+  });
+});

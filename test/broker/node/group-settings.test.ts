@@ -1,0 +1,14 @@
+import { expect, it } from 'vitest';
+import { loadBrokerConfig } from '../../../src/broker/config/load-broker-config.ts';
+import { DEFAULT_GROUP_COORDINATOR_CONFIG } from '../../../src/broker/coordinator/group/config.ts';
+import { groupCoordinatorConfig } from '../../../src/broker/node/config/settings.ts';
+
+it('knows the assignors of consumer groups also by their classes, the defaults of Kafka 3', () => {
+  const assignors = 'org.apache.kafka.coordinator.group.assignor';
+  const set = [`group.consumer.assignors=${assignors}.UniformAssignor,${assignors}.RangeAssignor`];
+  const { consumerAssignors } = groupCoordinatorConfig(
+    loadBrokerConfig({ set }).config,
+    DEFAULT_GROUP_COORDINATOR_CONFIG,
+  );
+  expect(consumerAssignors).toEqual(['uniform', 'range']);
+});

@@ -1,0 +1,117 @@
+import { describe, expect, it } from 'vitest';
+import { LeaderProgress } from '../../../src/broker/raft/leader-progress.ts';
+import type { Voters } from '../../../src/broker/raft/logged-batch.ts';
+import { NO_DIRECTORY } from '../../../src/broker/raft/replica-key.ts';
+
+const directory = (id: number) => `${'A'.repeat(20)}${id}A`;
+const key = (id: number) => ({ id, directoryId: directory(id) });
+const voters = (...ids: number[]): Voters =>
+  ids.map((id) => ({
+    voterId: id,
+    voterDirectoryId: directory(id),
+    endpoints: [],
+    kRaftVersionFeature: { minSupportedVersion: 0, maxSupportedVersion: 1 },
+  }));
+
+/** Node 1 leads an epoch that began at offset 10. */
+function leader(nowMs = 1000): LeaderProgress {
+  return new LeaderProgress({ local: key(1), epochStartOffset: 10, granting: [1, 2], fetchTimeoutMs: 2000, nowMs });
+}
+
+describe('the high watermark', () => {
+  it('is what a majority has flushed, once that is of this epoch', () => {
+    const progress = leader();
+    expect(progress.flushed(15, voters(1, 2, 3))).toBe(false);
+    // Replicated to a majority, but all of it of earlier epochs.
+    expect(progress.fetched(key(2), 10, 15, 1001, voters(1, 2, 3))).toBe(false);
+    expect(progress.highWatermark).toBeUndefined();
+    expect(progress.fetched(key(2), 11, 15, 1002, voters(1, 2, 3))).toBe(true);
+    expect(progress.highWatermark).toBe(11);
+    expect(progress.fetched(key(3), 15, 15, 1003, voters(1, 2, 3))).toBe(true);
+    expect(progress.highWatermark).toBe(15);
+  });
+
+  it('never goes back, whatever a replica says', () => {
+    const progress = leader();
+    progress.flushed(20, voters(1, 2, 3));
+    progress.fetched(key(2), 20, 20, 1001, voters(1, 2, 3));
+    progress.fetched(key(2), 12, 20, 1002, voters(1, 2, 3));
+    expect(progress.highWatermark).toBe(20);
+  });
+
+  it('counts neither observers nor another directory of a voter', () => {
+    const progress = leader();
+    progress.flushed(20, voters(1, 2, 3));
+    progress.fetched(key(4), 20, 20, 1001, voters(1, 2, 3));
+    progress.fetched({ id: 2, directoryId: directory(9) }, 20, 20, 1002, voters(1, 2, 3));
+    expect(progress.highWatermark).toBeUndefined();
+  });
+
+  it('leaves a leader out that is no voter any more', () => {
+    const progress = leader();
+    progress.flushed(20, voters(2, 3));
+    progress.fetched(key(2), 20, 20, 1001, voters(2, 3));
+    expect(progress.highWatermark).toBeUndefined();
+    progress.fetched(key(3), 18, 20, 1002, voters(2, 3));
+    expect(progress.highWatermark).toBe(18);
+  });
+});
+
+describe('a leader', () => {
+  it('has one and a half fetch time-outs to hear from a majority', () => {
+    const progress = leader(1000);
+    expect(progress.quorumDeadlineMs(voters(1, 2, 3, 4, 5))).toBe(4000);
+    progress.fetched(key(2), 10, 15, 2000, voters(1, 2, 3, 4, 5));
+    expect(progress.quorumDeadlineMs(voters(1, 2, 3, 4, 5))).toBe(4000);
+    progress.fetched(key(3), 10, 15, 2500, voters(1, 2, 3, 4, 5));
+    expect(progress.quorumDeadlineMs(voters(1, 2, 3, 4, 5))).toBe(5500);
+    expect(progress.quorumDeadlineMs(voters(1))).toBe(Number.POSITIVE_INFINITY);
+    // An observer of a sole voter, which becomes the second voter.
+    progress.fetched(key(2), 10, 10, 9000, voters(1));
+    expect(progress.quorumDeadlineMs(voters(1, 2))).toBe(12_000);
+  });
+
+  it('prefers the most advanced of the others to follow it', () => {
+    const progress = leader();
+    progress.fetched(key(2), 12, 15, 1001, voters(1, 2, 3));
+    progress.fetched(key(3), 14, 15, 1001, voters(1, 2, 3));
+    expect(progress.successors(voters(1, 2, 3))).toEqual([key(3), key(2)]);
+  });
+
+  it('finds voters that need a BeginQuorumEpoch because they have not fetched for a while', () => {
+    const progress = leader();
+    const unheard = (nowMs: number) => progress.unheard(voters(1, 2, 3), nowMs, 1000).map(({ voterId }) => voterId);
+    expect(unheard(1000)).toEqual([2, 3]);
+    progress.fetched(key(2), 10, 15, 1100, voters(1, 2, 3));
+    expect(unheard(1200)).toEqual([3]);
+    expect(unheard(2100)).toEqual([2, 3]);
+    // A voter that answers is not told again at once.
+    progress.told(2, 2110);
+    expect(unheard(2111)).toEqual([3]);
+    expect(unheard(3110)).toEqual([2, 3]);
+  });
+
+  it('describes a voter by its directory, not by what another one of the same node has fetched', () => {
+    const progress = leader();
+    const replaced = { id: 3, directoryId: directory(9) };
+    progress.fetched(key(3), 12, 15, 1100, voters(1, 2, 3));
+    progress.fetched(replaced, 18, 18, 1200, voters(1, 2, 3));
+    const described = progress.describe(voters(1, 2, 3), 18, 1300);
+    expect(described.voters[2]).toMatchObject({ ...key(3), logEndOffset: 12, lastFetchTimestamp: 1100 });
+    expect(described.observers).toMatchObject([{ ...replaced, logEndOffset: 18, lastFetchTimestamp: 1200 }]);
+    // Before kraft.version 1, voters have no directory ids, and a new directory takes over.
+    const anywhere = voters(1, 2, 3).map((voter) => ({ ...voter, voterDirectoryId: NO_DIRECTORY }));
+    const earlier = progress.describe(anywhere, 18, 1300);
+    expect(earlier.voters[2]).toMatchObject({ id: 3, directoryId: NO_DIRECTORY, logEndOffset: 18 });
+    expect(earlier.observers).toEqual([]);
+  });
+
+  it('reports when a replica was last caught up, as DescribeQuorum returns it', () => {
+    const progress = leader();
+    progress.fetched(key(4), 12, 15, 1100, voters(1));
+    progress.fetched(key(4), 15, 18, 1200, voters(1));
+    const { observers } = progress.describe(voters(1), 18, 1300);
+    // At 1200 it had what was the leader's end at 1100.
+    expect(observers).toEqual([{ ...key(4), logEndOffset: 15, lastFetchTimestamp: 1200, lastCaughtUpTimestamp: 1100 }]);
+  });
+});

@@ -1,0 +1,178 @@
+/** One replica of the metadata log, on a simulated disk and in virtual time. The test plays all its peers. */
+import { buildBatch } from '../../../protocol/records/builder.ts';
+import { KRaftNode, type KRaftNodeOptions } from '../../../src/broker/raft/kraft-node.ts';
+import type {
+  FetchRequest,
+  FetchResponse,
+  LeaderView,
+  OffsetAndEpoch,
+  RaftApi,
+  ResponseOf,
+} from '../../../src/broker/raft/messages.ts';
+import type { ReplicaKey } from '../../../src/broker/raft/replica-key.ts';
+import { seededRandom } from '../../../src/common/platform/random.ts';
+import { linesLogger } from '../../support/lines-logger.ts';
+import { SimulatedDisk, SimulatedLog, SimulatedSnapshots } from './simulation/disk.ts';
+import { Scheduler } from './simulation/scheduler.ts';
+import { checkpoint, config, directoryOf, endpoints, LISTENER, voter } from './simulation/world.ts';
+
+interface SentRequest {
+  readonly to: number;
+  readonly api: RaftApi;
+  readonly request: unknown;
+  resolve(response: unknown): void;
+}
+
+interface ScriptedOptions {
+  /** The voters in the snapshot. Without any, there is no snapshot. */
+  readonly voters?: readonly number[];
+  readonly snapshotId?: OffsetAndEpoch;
+  /** The log has this many records, in the epoch of the snapshot. */
+  readonly records?: number;
+  readonly endpoints?: ReturnType<typeof endpoints>;
+}
+
+/** Longer than any operation of the simulated disk. */
+const DISK_MS = 10;
+
+export const keyOf = (id: number): ReplicaKey => ({ id, directoryId: directoryOf(id) });
+
+export function view(leaderId: number, leaderEpoch: number, error: LeaderView['error'] = 'NONE'): LeaderView {
+  return { error, leaderId, leaderEpoch, leaderEndpoints: leaderId < 0 ? [] : endpoints(leaderId) };
+}
+
+export function emptyFetch(leader: LeaderView, more: Partial<FetchResponse> = {}): FetchResponse {
+  return {
+    ...leader,
+    highWatermark: -1,
+    logStartOffset: 0,
+    divergingEpoch: undefined,
+    snapshotId: undefined,
+    records: [],
+    ...more,
+  };
+}
+
+/** Node 1. */
+export class ScriptedNode {
+  readonly scheduler = new Scheduler(seededRandom(1));
+  readonly disk = new SimulatedDisk(this.scheduler);
+  readonly log = new SimulatedLog(this.disk);
+  readonly snapshots = new SimulatedSnapshots(this.disk);
+  readonly lines: string[] = [];
+  /** The requests without a response, the oldest first. */
+  readonly sent: SentRequest[] = [];
+  raft!: KRaftNode;
+  #failure: Error | undefined;
+
+  async start(options: ScriptedOptions = {}): Promise<this> {
+    const { voters = [1, 2, 3], snapshotId = { endOffset: 0, epoch: 0 }, records = 0 } = options;
+    const { scheduler, disk, log, snapshots } = this;
+    if (voters.length > 0) disk.snapshots = [{ id: snapshotId, bytes: checkpoint(voters.map(voter), 1, []) }];
+    for (let baseOffset = 0; baseOffset < records; baseOffset++) {
+      const record = { timestamp: 0, key: null, value: Buffer.from('record') };
+      await log.appendAsFollower(buildBatch([record], { baseOffset, partitionLeaderEpoch: snapshotId.epoch }));
+    }
+    const ignore = (): void => {};
+    const network: KRaftNodeOptions['network'] = {
+      send: ({ id }, api, request) => new Promise((resolve) => this.sent.push({ to: id, api, request, resolve })),
+    };
+    this.raft = await KRaftNode.open({
+      local: keyOf(1),
+      clusterId: 'scripted',
+      config,
+      log,
+      snapshots,
+      store: disk.store(),
+      staticVoters: [],
+      bootstrap: [],
+      clock: scheduler,
+      random: scheduler.random,
+      logger: linesLogger(this.lines),
+      network,
+      listenerName: LISTENER,
+      listener: {
+        onCommitted: ignore,
+        onSnapshot: ignore,
+        onLeader: ignore,
+        onLeaderLost: ignore,
+        onCaughtUp: ignore,
+        onLeaderChange: ignore,
+      },
+      onFailure: (failure) => {
+        this.#failure = failure;
+      },
+    });
+    this.raft.start(options.endpoints);
+    await this.advance(DISK_MS);
+    return this;
+  }
+
+  /** Advances virtual time. Throws if the node fails. */
+  async advance(durationMs: number): Promise<void> {
+    for (let passedMs = 0; passedMs < durationMs; passedMs++) {
+      await new Promise((resolve) => setImmediate(resolve));
+      await this.scheduler.run(this.scheduler.monotonic() + 1, () => {});
+      if (this.#failure !== undefined) throw this.#failure;
+    }
+  }
+
+  /** The response to a request to this node; undefined if the node holds it for longer than its disk takes. */
+  async responseTo<T>(call: Promise<T>): Promise<T | undefined> {
+    const advanced = this.advance(DISK_MS).then(() => undefined);
+    const [response] = await Promise.all([Promise.race([call, advanced]), advanced]);
+    return response;
+  }
+
+  /** Advances time until there is an open request of this kind, and returns the latest. */
+  async next(api: RaftApi): Promise<SentRequest> {
+    for (let passedMs = 0; passedMs < 5 * config.fetchTimeoutMs; passedMs++) {
+      const found = this.sent.findLast((each) => each.api === api);
+      if (found !== undefined) return found;
+      await this.advance(1);
+    }
+    throw new Error(`the node sent no ${api} request`);
+  }
+
+  /** Responds to the latest request of this kind, and drops all other open requests. */
+  async respond<A extends RaftApi>(api: A, response: ResponseOf<A>): Promise<void> {
+    const { resolve } = await this.next(api);
+    this.sent.length = 0;
+    resolve(response);
+    await this.advance(DISK_MS);
+  }
+
+  /** Makes the node a follower. */
+  async follow(leaderId: number, leaderEpoch: number): Promise<void> {
+    this.sent.length = 0;
+    await this.responseTo(
+      this.raft.beginQuorumEpoch({ ...view(leaderId, leaderEpoch), clusterId: null, voter: keyOf(1) }),
+    );
+  }
+
+  /** Makes the node the leader, with a high watermark in its epoch. */
+  async lead(): Promise<void> {
+    const { raft } = this;
+    // The pre-vote, then the vote.
+    for (let round = 0; round < 2; round++) await this.respond('vote', { ...view(-1, raft.epoch), voteGranted: true });
+    await this.fetch(2);
+  }
+
+  /** A fetch of replica `id`. By default it has the whole log, and does not wait. */
+  fetch(id: number, more: Partial<FetchRequest> = {}): Promise<FetchResponse | undefined> {
+    const { epoch, nextOffset } = this.raft;
+    return this.responseTo(
+      this.raft.fetch({
+        clusterId: null,
+        replica: keyOf(id),
+        currentLeaderEpoch: epoch,
+        fetchOffset: nextOffset,
+        lastFetchedEpoch: epoch,
+        maxWaitMs: 0,
+        maxBytes: 1000,
+        highWatermark: undefined,
+        ...more,
+      }),
+    );
+  }
+}

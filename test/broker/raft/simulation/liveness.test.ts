@@ -1,0 +1,121 @@
+/**
+ * Elections come to an end, and leaders stay, over networks that never get better. The election time-out is 100 to 200 ms,
+ * the fetch time-out 200 ms (a tenth of Kafka's).
+ */
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { KRaftNode } from '../../../../src/broker/raft/kraft-node.ts';
+import { seeds } from '../../../support/long.ts';
+import { type NetworkShape, World } from './world.ts';
+
+const SEEDS = seeds(3, 30);
+const DURATION_MS = 6000;
+const WITHIN_MS = 2000;
+/** A second leader where an election was slow. */
+const MOST_EPOCHS = 3;
+
+/** A vote takes as long as an election may. */
+const slow: NetworkShape = { delayMs: [30, 60] };
+/** Each hears two others, with itself a majority of five; whoever leads, two voters cannot hear it. */
+const ring: NetworkShape = {
+  delayMs: [1, 4],
+  reaches: (from, to) => [1, 4].includes((from - to + 5) % 5),
+};
+/** Voter 3 hears one of the others only, and now and then its leader is the one that it does not hear. */
+const line: NetworkShape = { delayMs: [1, 4], reaches: (from, to) => from + to !== 4 };
+
+function world(seed: number, voters: number, network: NetworkShape): World {
+  return new World({ seed, voters, changesVoters: false, troubleMs: 0, network });
+}
+
+async function mostEpochs(voters: number, network: NetworkShape): Promise<number> {
+  let most = 0;
+  for (const seed of SEEDS) {
+    try {
+      most = Math.max(most, await world(seed, voters, network).progresses(DURATION_MS, WITHIN_MS));
+    } catch (cause) {
+      throw new Error(`seed ${seed}: ${cause instanceof Error ? cause.message : String(cause)}`, { cause });
+    }
+  }
+  return most;
+}
+
+describe(`in every ${WITHIN_MS} ms something is committed, over ${SEEDS.length} seeds,`, { tags: 'both' }, () => {
+  it.each([3, 5])('where a vote of %i takes as long as an election may', async (voters) => {
+    expect(await mostEpochs(voters, slow)).toBeLessThanOrEqual(MOST_EPOCHS);
+  });
+
+  it('if no voter is connected to all others, and the leader stays', async () => {
+    expect(await mostEpochs(5, ring)).toBeLessThanOrEqual(MOST_EPOCHS);
+  });
+
+  it('if one voter is not connected to the leader, and the leader stays', async () => {
+    expect(await mostEpochs(3, line)).toBeLessThanOrEqual(MOST_EPOCHS);
+  });
+});
+
+it('a leader that removes itself answers before the last voter takes over', async () => {
+  const quorum = world(1, 2, { delayMs: [1, 4] });
+  await quorum.progresses(WITHIN_MS, WITHIN_MS);
+  const leader = quorum.nodes.find(({ raft }) => raft?.state === 'leader')!;
+  const answer = leader.raft!.removeVoter({ clusterId: null, voter: leader.key });
+  await quorum.scheduler.run(WITHIN_MS + 1000, () => {});
+  expect(await answer).toEqual({ error: 'NONE', message: null });
+  expect(quorum.nodes.find(({ raft }) => raft?.state === 'leader')).not.toBe(leader);
+});
+
+it('a stopping voter that finds no leader does not poll all the time', async () => {
+  const quorum = world(1, 3, { delayMs: [1, 4] });
+  await quorum.progresses(WITHIN_MS, WITHIN_MS);
+  const { nodes, scheduler } = quorum;
+  const leader = nodes.find(({ raft }) => raft?.state === 'leader')!;
+  for (const { raft } of nodes) if (raft !== leader.raft) raft!.kill();
+  void leader.raft!.resign();
+  const { events } = scheduler;
+  await scheduler.run(2 * WITHIN_MS, () => {
+    if (scheduler.events - events > 1000) throw new Error('it polls all the time');
+  });
+  expect(leader.raft!.state).toBe('unattached');
+});
+
+it('a voter that lost its disk keeps its description, and gets BeginQuorumEpoch at the usual rate', async () => {
+  const quorum = world(1, 3, { delayMs: [1, 4] });
+  await quorum.progresses(WITHIN_MS, WITHIN_MS);
+  const lost = quorum.nodes.find(({ raft }) => raft?.state === 'follower')!;
+  const next = await quorum.replaceDisk(lost);
+  let told = 0;
+  const { beginQuorumEpoch } = next.raft!;
+  next.raft!.beginQuorumEpoch = (request) => {
+    told++;
+    return beginQuorumEpoch.call(next.raft, request);
+  };
+  await quorum.scheduler.run(2 * WITHIN_MS, () => {});
+  const leader = quorum.nodes.find(({ raft }) => raft?.state === 'leader')!.raft!;
+  const { voters, observers } = leader.describeQuorum();
+  const [voter, observer] = [voters, observers].map((all) => all.find(({ id }) => id === lost.key.id));
+  expect(observer).toMatchObject(next.key);
+  expect(voter).toMatchObject(lost.key);
+  expect(voter!.lastFetchTimestamp).toBeLessThan(observer!.lastFetchTimestamp - WITHIN_MS / 2);
+  expect(voter!.logEndOffset).toBeLessThan(observer!.logEndOffset);
+  // Twice in a fetch time-out.
+  expect(told).toBeGreaterThan(0);
+  expect(told).toBeLessThanOrEqual(WITHIN_MS / 100 + 1);
+});
+
+describe('the simulation finds a quorum', () => {
+  it('whose followers grant every pre-vote', async () => {
+    const { vote } = KRaftNode.prototype;
+    KRaftNode.prototype.vote = async function (request) {
+      const response = await vote.call(this, request);
+      return request.preVote ? { ...response, voteGranted: true } : response;
+    };
+    onTestFinished(() => {
+      KRaftNode.prototype.vote = vote;
+    });
+    expect(await mostEpochs(5, ring)).toBeGreaterThan(MOST_EPOCHS);
+  });
+
+  it('whose voters are not connected', async () => {
+    const quorum = world(1, 3, { delayMs: [1, 4], reaches: () => false });
+    await expect(quorum.progresses(DURATION_MS, WITHIN_MS)).rejects.toThrow('nothing was committed');
+  });
+});

@@ -1,0 +1,98 @@
+/**
+ * Quorums of 3 and 5 through crashes, partitions and a bad network, seed after seed. `npm run test:simulation -- raft` tries as many
+ * seeds as you like, or repeats one.
+ */
+import { afterEach, describe, expect, it } from 'vitest';
+import { LeaderProgress } from '../../../../src/broker/raft/leader-progress.ts';
+import { QuorumMember } from '../../../../src/broker/raft/quorum-member.ts';
+import { RaftCore } from '../../../../src/broker/raft/raft-core.ts';
+import { findViolation, forSeeds, overSeeds } from '../../../simulation/seeds.ts';
+import { seeds } from '../../../support/long.ts';
+import type { DiskLies } from './disk.ts';
+import { troubledWorld as world } from './troubled-world.ts';
+
+const SEEDS = seeds(25, 1025);
+/** Most take a few milliseconds. */
+const SEED_MS = 100;
+/** In so many seeds a mistake has to show. */
+const MUTATION_SEEDS = 5000;
+const TWO_LEADERS = /both lead epoch/;
+
+describe('the quorum, simulated', () => {
+  it('keeps its guarantees with every seed', { ...forSeeds(SEEDS, SEED_MS), tags: 'both' }, async () => {
+    const seen = { acknowledged: 0, snapshots: 0, voterChanges: 0, crashes: 0, leaders: 0 };
+    const { length } = await overSeeds(SEEDS, async (seed) => {
+      const quorum = world(seed);
+      await quorum.run();
+      seen.acknowledged += quorum.acknowledged;
+      seen.snapshots += quorum.snapshots;
+      seen.voterChanges += quorum.voterChanges;
+      seen.crashes += quorum.crashes;
+      seen.leaders += quorum.safety.leaders;
+    });
+    if (length < 1000) return;
+    // Nothing that is not tried is shown to hold.
+    expect(seen.acknowledged).toBeGreaterThan(length * 5);
+    expect(seen.leaders).toBeGreaterThan(length);
+    expect(seen.crashes).toBeGreaterThan(length);
+    expect(seen.snapshots).toBeGreaterThan(length / 10);
+    expect(seen.voterChanges).toBeGreaterThan(length / 50);
+  });
+
+  it('does the same again for the same seed', async () => {
+    const outcome = async () => {
+      const quorum = world(7);
+      await quorum.run();
+      return [quorum.scheduler.events, quorum.acknowledged, quorum.safety.committedEnd, quorum.safety.leaders];
+    };
+    expect(await outcome()).toEqual(await outcome());
+  });
+});
+
+describe.skipIf(process.env.SEED !== undefined)('finds a quorum that breaks a rule', { tags: 'long' }, () => {
+  let mend = () => {};
+  afterEach(() => mend());
+
+  const find = (invariant: RegExp, lies: DiskLies = {}): Promise<string> =>
+    findViolation(MUTATION_SEEDS, (seed) => world(seed, lies).run(), invariant);
+
+  /** Replaces a method until the test is over. */
+  function mutate<T extends object, K extends keyof T>(prototype: T, name: K, change: (original: T[K]) => T[K]): void {
+    const original = prototype[name];
+    prototype[name] = change(original);
+    mend = () => {
+      prototype[name] = original;
+    };
+  }
+
+  it('votes twice in an epoch', forSeeds(MUTATION_SEEDS, SEED_MS), async () => {
+    mutate(QuorumMember.prototype, 'vote', () => () => {});
+    await find(TWO_LEADERS);
+  });
+
+  it('answers before the quorum state is durable', forSeeds(MUTATION_SEEDS, SEED_MS), async () => {
+    await find(TWO_LEADERS, { quorumState: true });
+  });
+
+  it('acknowledges before the log is flushed', forSeeds(MUTATION_SEEDS, SEED_MS), async () => {
+    await find(/without the committed batch/, { flushes: true });
+  });
+
+  it("commits an earlier epoch's records by counting replicas", forSeeds(MUTATION_SEEDS, SEED_MS), async () => {
+    mutate(
+      LeaderProgress.prototype,
+      'fetched',
+      (original) =>
+        function (this: LeaderProgress, ...args) {
+          Object.assign(this, { epochStartOffset: -1 });
+          return original.apply(this, args);
+        },
+    );
+    await find(/commits up to a record of epoch/);
+  });
+
+  it('takes any log for a continuation of its own', forSeeds(MUTATION_SEEDS, SEED_MS), async () => {
+    mutate(RaftCore.prototype, 'endOffsetForEpoch', () => (epoch) => ({ endOffset: Number.MAX_SAFE_INTEGER, epoch }));
+    await find(/committed at offset|two logs agree/);
+  });
+});

@@ -1,0 +1,47 @@
+/** The rules of Apache Kafka's `RackAwareReplicaSelector`, and of the replicas that it is offered. */
+import { expect, it } from 'vitest';
+import { closestReplica } from '../../../src/broker/replication/closest-replica.ts';
+import { values } from '../log/fixture.ts';
+import { Replicas } from './replicas.ts';
+
+const PLACE = { rack: 'here', listenerName: 'CLIENTS' };
+
+/** Brokers 2, 3 and 4 follow broker 1, and have 5, 7 and 7 of its ten records. */
+async function followers(racks: readonly string[]): Promise<Replicas> {
+  const replicas = await Replicas.open(4);
+  const endpoints = [{ name: PLACE.listenerName, host: 'a', port: 1, securityProtocol: 0 }];
+  racks.forEach((rack, index) => void replicas.broker(index + 1, { rack, endpoints }));
+  for (const value of values('v', 10)) await replicas.append(value);
+  for (const [id, fetchOffset] of [
+    [2, 5],
+    [3, 7],
+    [4, 7],
+  ] as const)
+    await replicas.fetch(id, { fetchOffset });
+  return replicas;
+}
+
+const closest = ({ leader, brokers }: Replicas, offset = 0) => closestReplica(leader, offset, PLACE, brokers);
+
+it('a consumer reads from the leader if that is in its rack, or no replica is', async () => {
+  expect(closest(await followers(['here', 'here', 'here', 'here']))).toBeUndefined();
+  expect(closest(await followers(['there', 'there', 'there', 'there']))).toBeUndefined();
+});
+
+it('of several replicas in its rack it reads from the one that has most', async () => {
+  const replicas = await followers(['there', 'here', 'here', 'there']);
+  expect(closest(replicas)).toBe(3);
+  expect(closest(await followers(['there', 'here', 'here', 'here']))).toBe(4);
+});
+
+it('it is not sent to a replica that lacks the offset, is not in sync, or is out of reach', async () => {
+  const replicas = await followers(['there', 'here', 'there', 'there']);
+  expect([closest(replicas, 5), closest(replicas, 6)]).toEqual([2, undefined]);
+  replicas.broker(2, { fenced: true });
+  expect(closest(replicas)).toBeUndefined();
+  replicas.broker(2, { fenced: false, endpoints: [] });
+  expect(closest(replicas)).toBeUndefined();
+  const behind = await followers(['there', 'here', 'there', 'there']);
+  behind.update({ isr: [1, 3, 4] });
+  expect(closest(behind)).toBeUndefined();
+});

@@ -1,0 +1,266 @@
+/** Followers of a leader that the test plays. */
+
+import { describe, expect, it, vi } from 'vitest';
+import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
+import type { fetchRequest } from '../../../protocol/schema/01-fetch.ts';
+import type { Encodable } from '../../../protocol/schema/table.ts';
+import { encodeProducerSnapshot } from '../../../src/broker/log/appends/producer-snapshot.ts';
+import type { LocalStart } from '../../../src/broker/log/remote-part.ts';
+import { type FetchAnswer, Fetcher, type LeaderLog } from '../../../src/broker/replication/fetching/fetcher.ts';
+import type { Partition } from '../../../src/broker/replication/partition.ts';
+import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
+import { batch, TOPIC_ID } from '../log/fixture.ts';
+import { Replicas, throttle } from './replicas.ts';
+
+type Request = Encodable<typeof fetchRequest>;
+type PartitionAnswer = Partial<FetchAnswer['responses'][number]['partitions'][number]>;
+
+const SESSION = 7;
+const MAX_BACKOFF_MS = 1000;
+const NO_DIVERGENCE = { epoch: -1, endOffset: -1 };
+
+/** The fetcher of broker 2 for the partitions that broker 1 leads. */
+class Bench {
+  readonly replicas: Replicas;
+  readonly fetcher: Fetcher;
+  /** `follower.replication.throttled.rate` */
+  bytesPerSecond = Number.POSITIVE_INFINITY;
+  readonly #requests: { request: Request; resolve(answer: FetchAnswer): void; reject(error: unknown): void }[] = [];
+  #answered = 0;
+  leaderLog: () => Promise<LeaderLog> = () => Promise.reject(new Error('nobody asked for it'));
+
+  constructor(replicas: Replicas) {
+    this.replicas = replicas;
+    this.fetcher = new Fetcher({
+      limits: { maxWaitMs: 500, minBytes: 1, maxBytes: 10_000, partitionMaxBytes: 1000, maxBackoffMs: MAX_BACKOFF_MS },
+      localBrokerId: 2,
+      tieredLeader: async () => ({ logStartOffset: 0, firstOffset: 5, endOfEpoch: vi.fn() }),
+      brokerEpoch: () => 102,
+      clock: replicas.clock,
+      throttle: throttle(replicas, 'follower', 2, () => this.bytesPerSecond),
+      logger: silentLogger,
+      release: () => {},
+      fetch: (request) => new Promise((resolve, reject) => void this.#requests.push({ request, resolve, reject })),
+      leaderLog: () => this.leaderLog(),
+    });
+  }
+
+  get follower(): Partition {
+    return this.replicas.get(2);
+  }
+
+  async follow(): Promise<void> {
+    await this.fetcher.add(this.follower, this.follower.follower!);
+    await this.turn();
+  }
+
+  /** Lets everything happen that needs no time: appends, truncations, and the next request. */
+  async turn(): Promise<void> {
+    for (let turns = 0; turns < 10; turns++) await this.replicas.clock.advance(0);
+  }
+
+  /** The requests that wait for an answer. */
+  get waiting(): Request[] {
+    return this.#requests.slice(this.#answered).map(({ request }) => request);
+  }
+
+  /** Answers the oldest request. */
+  async answer(partition?: PartitionAnswer, more: Partial<FetchAnswer> = {}): Promise<void> {
+    const partitions = [
+      {
+        ...{ partitionIndex: 0, errorCode: 0, highWatermark: 0, lastStableOffset: -1, logStartOffset: 0 },
+        ...{ divergingEpoch: NO_DIVERGENCE, currentLeader: { leaderId: -1, leaderEpoch: -1 } },
+        ...{ snapshotId: { endOffset: -1, epoch: -1 }, abortedTransactions: null, preferredReadReplica: -1 },
+        ...{ records: null, ...partition },
+      },
+    ];
+    const responses = partition === undefined ? [] : [{ topic: '', topicId: TOPIC_ID, partitions }];
+    const answer = { throttleTimeMs: 0, errorCode: 0, sessionId: SESSION, responses, nodeEndpoints: [], ...more };
+    this.#requests[this.#answered++]!.resolve(answer);
+    await this.turn();
+  }
+
+  async fail(error: unknown): Promise<void> {
+    this.#requests[this.#answered++]!.reject(error);
+    await this.turn();
+  }
+}
+
+async function following(): Promise<Bench> {
+  const bench = new Bench(await Replicas.open(2));
+  await bench.follow();
+  return bench;
+}
+
+const records = (baseOffset: number, ...values: string[]) => batch(values, { baseOffset, partitionLeaderEpoch: 1 });
+
+describe('a fetcher', () => {
+  it('names a partition once, and then only what has changed', async () => {
+    const bench = await following();
+    const asked = { partition: 0, fetchOffset: 0, currentLeaderEpoch: 1, lastFetchedEpoch: -1, logStartOffset: 0 };
+    expect(bench.waiting).toMatchObject([
+      {
+        ...{ sessionId: 0, sessionEpoch: 0, maxWaitMs: 0, minBytes: 1, maxBytes: 10_000 },
+        replicaState: { replicaId: 2, replicaEpoch: 102 },
+        topics: [{ topicId: TOPIC_ID, partitions: [{ ...asked, partitionMaxBytes: 1000 }] }],
+      },
+    ]);
+    await bench.answer({ records: records(0, 'a', 'b'), highWatermark: 1 });
+    expect([bench.follower.log.logEndOffset, bench.follower.log.highWatermark]).toEqual([2, 1]);
+    expect(bench.waiting).toMatchObject([
+      {
+        ...{ sessionId: SESSION, sessionEpoch: 1, maxWaitMs: 500, forgottenTopicsData: [] },
+        topics: [{ partitions: [{ ...asked, fetchOffset: 2, lastFetchedEpoch: 1 }] }],
+      },
+    ]);
+    await bench.answer({ highWatermark: 2 });
+    expect(bench.waiting).toMatchObject([{ sessionEpoch: 2, topics: [] }]);
+    expect(bench.follower.log.highWatermark).toBe(2);
+  });
+
+  it('asks for a new epoch at once, while a fetch waits, and ignores the answer to the earlier one', async () => {
+    const bench = await following();
+    await bench.answer({});
+    bench.replicas.elect(1);
+    await bench.follow();
+    const [, second] = bench.waiting;
+    expect(second).toMatchObject({ sessionEpoch: 2, topics: [{ partitions: [{ currentLeaderEpoch: 2 }] }] });
+    await bench.answer({ records: records(0, 'of the earlier epoch') });
+    expect(bench.follower.log.logEndOffset).toBe(0);
+    expect(bench.waiting).toHaveLength(1);
+    await bench.answer({ records: records(0, 'a') });
+    expect(bench.follower.log.logEndOffset).toBe(1);
+  });
+
+  it('forgets a partition that it no longer follows', async () => {
+    const bench = await following();
+    await bench.answer({});
+    bench.fetcher.remove(bench.follower);
+    await bench.answer({ records: records(0, 'a') });
+    expect([bench.follower.log.logEndOffset, bench.waiting]).toEqual([0, []]);
+  });
+
+  it('begins another session when the leader has lost the earlier one', async () => {
+    const bench = await following();
+    await bench.answer({});
+    await bench.answer(undefined, { errorCode: ErrorCode.FETCH_SESSION_ID_NOT_FOUND, sessionId: 0 });
+    expect(bench.waiting).toMatchObject([{ sessionEpoch: 0, topics: [{ partitions: [{ partition: 0 }] }] }]);
+  });
+
+  it('names all partitions each time, and waits, when the leader has no room for a session', async () => {
+    const bench = await following();
+    await bench.answer({}, { sessionId: 0 });
+    expect(bench.waiting).toMatchObject([{ sessionEpoch: 0, maxWaitMs: 500, topics: [{ partitions: [{}] }] }]);
+  });
+
+  it.each(['NOT_LEADER_OR_FOLLOWER', 'UNKNOWN_LEADER_EPOCH', 'KAFKA_STORAGE_ERROR'] as const)(
+    'tries again after %s, with longer pauses',
+    async (error) => {
+      const bench = await following();
+      await bench.answer({ errorCode: ErrorCode[error] });
+      for (const pauseMs of [10, 20, 40, 80, 160, 320, 640, 1000, 1000]) {
+        expect(bench.waiting).toEqual([]);
+        await bench.replicas.clock.advance(pauseMs - 1);
+        expect(bench.waiting).toEqual([]);
+        await bench.replicas.clock.advance(1);
+        await bench.answer({ errorCode: ErrorCode[error] });
+      }
+    },
+  );
+
+  it('waits for metadata when the leader is in a later epoch', async () => {
+    const bench = await following();
+    await bench.answer({ errorCode: ErrorCode.FENCED_LEADER_EPOCH });
+    await bench.replicas.clock.advance(10 * MAX_BACKOFF_MS);
+    expect(bench.waiting).toEqual([]);
+    bench.replicas.elect(1);
+    await bench.follow();
+    expect(bench.waiting).toMatchObject([{ topics: [{ partitions: [{ currentLeaderEpoch: 2 }] }] }]);
+  });
+
+  it('fetches a damaged batch again', async () => {
+    const bench = await following();
+    const damaged = records(0, 'a');
+    damaged[damaged.length - 1]! ^= 1;
+    await bench.answer({ records: damaged });
+    expect([bench.follower.log.logEndOffset, bench.waiting]).toEqual([0, []]);
+    await bench.replicas.clock.advance(10);
+    await bench.answer({ records: records(0, 'a') });
+    expect(bench.follower.log.logEndOffset).toBe(1);
+  });
+
+  it('asks where the log of the leader is when its own end is not in it', async () => {
+    const bench = await following();
+    bench.leaderLog = async () => ({ logStartOffset: 5, logEndOffset: 9 });
+    await bench.answer({ errorCode: ErrorCode.OFFSET_OUT_OF_RANGE });
+    expect(bench.waiting).toMatchObject([{ topics: [{ partitions: [{ fetchOffset: 5, logStartOffset: 5 }] }] }]);
+  });
+
+  it('leaves out a throttled partition that is behind, until the rate allows it', async () => {
+    const bench = new Bench(
+      await Replicas.open(2, { config: { throttledReplicas: { leader: [], follower: ['0:2'] } } }),
+    );
+    bench.bytesPerSecond = 100;
+    await bench.follow();
+    const first = records(0, 'a'.repeat(100));
+    await bench.answer({ records: first, highWatermark: 2 });
+    expect(bench.waiting).toEqual([]);
+    // The average of the time since the first bytes, looked at every half second.
+    const allowedAfterMs = Math.ceil((first.length * 10) / 500) * 500;
+    await bench.replicas.clock.advance(allowedAfterMs - 1);
+    expect(bench.waiting).toEqual([]);
+    await bench.replicas.clock.advance(1);
+    expect(bench.waiting).toMatchObject([{ topics: [{ partitions: [{ fetchOffset: 1 }] }] }]);
+    // Nothing is committed that it does not have.
+    await bench.answer({ records: records(1, 'b'.repeat(1000)), highWatermark: 2 });
+    expect(bench.waiting).toHaveLength(1);
+  });
+
+  it('begins anew after a lost connection, and at once if a partition gets a new leader epoch', async () => {
+    const bench = await following();
+    await bench.answer({});
+    await bench.fail(new KafkaError('NETWORK_EXCEPTION', 'the connection broke'));
+    expect(bench.waiting).toEqual([]);
+    await bench.replicas.clock.advance(10);
+    expect(bench.waiting).toMatchObject([{ sessionEpoch: 0, topics: [{ partitions: [{}] }] }]);
+    await bench.fail(new KafkaError('NETWORK_EXCEPTION', 'the connection broke'));
+    bench.replicas.elect(1);
+    await bench.follow();
+    expect(bench.waiting).toMatchObject([{ sessionEpoch: 0, topics: [{ partitions: [{ currentLeaderEpoch: 2 }] }] }]);
+  });
+});
+
+describe('a fetcher whose next records are only in remote storage (KIP-405)', () => {
+  /** `finishLookup` reports that the local log of the leader starts at offset 5. */
+  async function movedToTier() {
+    const bench = await following();
+    let finish = (_: LocalStart): void => {};
+    const lookup = new Promise<LocalStart>((resolve) => {
+      finish = resolve;
+    });
+    bench.follower.log.tiered.remote = {
+      ...{ highestOffset: 4, copiedUntil: () => 5, segments: () => [], read: vi.fn(), poll: vi.fn() },
+      startFor: () => lookup,
+    };
+    await bench.answer({ errorCode: ErrorCode.OFFSET_MOVED_TO_TIERED_STORAGE });
+    const finishLookup = (): Promise<void> => {
+      const epochs = [{ epoch: 1, startOffset: 0 }];
+      finish({ offset: 5, logStartOffset: 0, epochs, producerSnapshot: encodeProducerSnapshot([]) });
+      return bench.turn();
+    };
+    return { bench, finishLookup };
+  }
+
+  it('continues at the local log start of the leader', async () => {
+    const { bench, finishLookup } = await movedToTier();
+    await finishLookup();
+    expect(bench.waiting).toMatchObject([{ topics: [{ partitions: [{ fetchOffset: 5, logStartOffset: 0 }] }] }]);
+  });
+
+  it('leaves the log unchanged if the partition was removed from it during the lookup', async () => {
+    const { bench, finishLookup } = await movedToTier();
+    bench.fetcher.remove(bench.follower);
+    await finishLookup();
+    expect([bench.follower.log.logEndOffset, bench.waiting]).toEqual([0, []]);
+  });
+});

@@ -1,0 +1,198 @@
+import { describe, expect, it } from 'vitest';
+import { Follower } from '../../../src/broker/replication/follower.ts';
+import type { Partition } from '../../../src/broker/replication/partition.ts';
+import { batch, DIRECTORY, openLog, readAll, values } from '../log/fixture.ts';
+import { HeldFileSystem, PooledWrites } from '../log/held-writes.ts';
+import { Replicas } from './replicas.ts';
+
+/** Everything that a copy of a log has to have in common with the other. */
+async function content({ log }: Partition) {
+  const { logStartOffset, logEndOffset, highWatermark } = log;
+  const { records } = await log.read(logStartOffset, { maxBytes: 1024 ** 2, minOneMessage: true, isolation: 'logEnd' });
+  return { logStartOffset, logEndOffset, highWatermark, bytes: Buffer.concat(records).toString('hex') };
+}
+
+describe('a follower', () => {
+  it('has the leader’s bytes, epochs and high watermark', async () => {
+    const replicas = await Replicas.open(3);
+    await replicas.append('a', 'b');
+    replicas.elect(1);
+    await replicas.append('c');
+    for (const id of [2, 3]) expect(await replicas.follow(id)).toBeUndefined();
+    expect(replicas.get(2).log.highWatermark).toBe(0);
+    // The leader learns from the next fetch what was appended, and the follower from the one after what is committed.
+    for (const id of [2, 3, 2, 3]) expect(await replicas.follow(id)).toBeUndefined();
+    const [first, second, third] = await Promise.all([1, 2, 3].map((id) => content(replicas.get(id))));
+    expect(first).toMatchObject({ logEndOffset: 3, highWatermark: 3 });
+    expect([second, third]).toEqual([first, first]);
+    expect(replicas.get(2).log.endOffsetForEpoch(1)).toEqual({ leaderEpoch: 1, endOffset: 2 });
+  });
+
+  it('moves its log start with the leader’s', async () => {
+    const replicas = await Replicas.open(2);
+    await replicas.append('a');
+    await replicas.append('b');
+    for (let round = 0; round < 2; round++) await replicas.follow(2);
+    replicas.leader.deleteRecordsBefore(1);
+    expect(replicas.leader.leader.lowWatermark).toBe(0);
+    for (let round = 0; round < 2; round++) await replicas.follow(2);
+    expect(replicas.get(2).log.logStartOffset).toBe(1);
+    expect(replicas.leader.leader.lowWatermark).toBe(1);
+  });
+
+  it('answers clients with NOT_LEADER_OR_FOLLOWER', async () => {
+    const follower = (await Replicas.open(2)).get(2);
+    expect(() => follower.checkLeader(-1)).toThrow('broker 2 does not lead orders-0');
+    expect(() => follower.leader).toThrow('broker 2 does not lead orders-0');
+    await expect(follower.append(Buffer.alloc(0), 'client')).rejects.toMatchObject({ error: 'NOT_LEADER_OR_FOLLOWER' });
+  });
+
+  it('serves consumers the offsets that it has, and refuses later ones with NOT_LEADER_OR_FOLLOWER', async () => {
+    const replicas = await Replicas.open(2);
+    await replicas.append('a');
+    for (let round = 0; round < 3; round++) await replicas.follow(2);
+    const consume = (fetchOffset: number) => replicas.fetch(undefined, { fetchOffset }, { readsAnyReplica: true }, 2);
+    expect((await consume(0)).recordsBytes).toBeGreaterThan(0);
+    expect((await consume(1)).error).toBeUndefined();
+    expect((await consume(2)).error?.error).toBe('NOT_LEADER_OR_FOLLOWER');
+  });
+
+  it('that is elected keeps its records, and others truncate records that it does not have', async () => {
+    const replicas = await Replicas.open(3);
+    await replicas.append('a');
+    for (const id of [2, 3, 2, 3]) await replicas.follow(id);
+    // Only the old leader has these.
+    await replicas.append('lost0', 'lost1');
+    replicas.elect(2);
+    await replicas.append('b');
+    // The histories part at 1: broker 1 truncates first, and fetches then.
+    for (let round = 0; round < 4; round++) for (const id of [1, 3]) expect(await replicas.follow(id)).toBeUndefined();
+    const [first, second, third] = await Promise.all([1, 2, 3].map((id) => content(replicas.get(id))));
+    expect(await readAll(replicas.get(1).log)).toEqual([
+      [0, 'a'],
+      [1, 'b'],
+    ]);
+    expect([first, third]).toEqual([second, second]);
+  });
+
+  it('truncates in steps where both have epochs that the other does not know (KIP-279)', async () => {
+    const replicas = await Replicas.open(2, { isr: [1], leaderEpoch: 0 });
+    const [one, two] = [replicas.get(1), replicas.get(2)];
+    await replicas.append(...values('common', 2));
+    await replicas.follow(2);
+    // Each leads without the other for a while, as unclean elections let them.
+    for (const [leader, value] of [
+      [1, 'x'],
+      [2, 'y'],
+      [1, 'z'],
+      [2, 'w'],
+    ] as const) {
+      replicas.elect(leader, { isr: [leader] });
+      await replicas.append(value);
+    }
+    expect([one.log.logEndOffset, two.log.logEndOffset]).toEqual([4, 4]);
+    const ends: number[] = [];
+    for (let round = 0; round < 5; round++) {
+      await replicas.follow(1);
+      ends.push(one.log.logEndOffset);
+    }
+    // Epochs 1 and 3 are here, 2 and 4 there.
+    expect(ends.slice(0, 2)).toEqual([3, 2]);
+    expect(await readAll(one.log)).toEqual(await readAll(two.log));
+    expect(await content(one)).toEqual(await content(two));
+  });
+
+  it('leaves out an answer that is not to its next fetch', async () => {
+    const replicas = await Replicas.open(2);
+    await replicas.append('a');
+    const { follower, log } = replicas.get(2);
+    const { data, ...answer } = await replicas.fetch(2, follower!.nextFetch);
+    const records = Buffer.concat(data.records);
+    await follower!.take({ ...answer, records, fetchOffset: 5 });
+    expect(log.logEndOffset).toBe(0);
+    // Another leader epoch, though of the same leader.
+    replicas.elect(1);
+    await follower!.take({ ...answer, records, fetchOffset: 0 });
+    expect([log.logEndOffset, replicas.get(2).follower === follower]).toEqual([0, false]);
+  });
+
+  it('applies the high watermark of a response even if it has the records already', async () => {
+    const { follower, log } = (await Replicas.open(2)).get(2);
+    const records = batch(['a'], { partitionLeaderEpoch: 1 });
+    await follower!.take({ fetchOffset: 0, records, highWatermark: 0, logStartOffset: 0 });
+    // From a second fetch that was sent before the first one was answered.
+    await follower!.take({ fetchOffset: 0, records, highWatermark: 1, logStartOffset: 0 });
+    expect([log.logEndOffset, log.highWatermark]).toEqual([1, 1]);
+  });
+
+  it('continues from behind a batch that is still being written', async () => {
+    const fs = new HeldFileSystem();
+    const { log } = await openLog({}, { fs, writes: new PooledWrites() });
+    const follower = new Follower({ log, mayBeElected: false }, 1, () => {});
+    const writing = fs.hold('write');
+    const records = batch(['a'], { partitionLeaderEpoch: 1 });
+    const taken = follower.take({ fetchOffset: 0, records, highWatermark: 0, logStartOffset: 0 });
+    await writing;
+    const begun = follower.begin().then(() => follower.nextFetch);
+    fs.release();
+    await taken;
+    expect(await begun).toMatchObject({ fetchOffset: 1 });
+  });
+
+  it.each([
+    ['outside of the ISR copies lost records from its leader', false, 1],
+    ['that may be elected keeps what it has', true, 3],
+  ])('with a damaged log, %s', async (_, mayBeElected, fetchOffset) => {
+    const stored = values('v', 3).map((value) => batch([value], { partitionLeaderEpoch: 1 }));
+    const { log: before, fs, reopen } = await openLog();
+    for (const [offset, value] of values('v', 3).entries()) {
+      await before.appendAsFollower(batch([value], { partitionLeaderEpoch: 1, baseOffset: offset }));
+    }
+    await before.abandon();
+    const path = `${DIRECTORY}/00000000000000000000.log`;
+    const bytes = await fs.readFile(path);
+    bytes[stored[0]!.length + 40]! ^= 1;
+    await fs.writeFile(path, bytes);
+    const log = await reopen({ keptWrites: true });
+    expect(await readAll(log)).toEqual([
+      [0, 'v0'],
+      [2, 'v2'],
+    ]);
+    const follower = new Follower({ log, mayBeElected }, 1, () => {});
+    await follower.begin();
+    expect(follower.nextFetch).toMatchObject({ fetchOffset, lastFetchedEpoch: 1 });
+    if (mayBeElected) return;
+    const records = Buffer.concat([1, 2].map((at) => batch([`v${at}`], { partitionLeaderEpoch: 1, baseOffset: at })));
+    await follower.take({ fetchOffset, records, highWatermark: 3, logStartOffset: 0 });
+    expect(await readAll(log)).toEqual([0, 1, 2].map((at) => [at, `v${at}`]));
+    expect(log.damagedFrom).toBeUndefined();
+  });
+
+  it('applies a log start that is after the records of the response', async () => {
+    const { follower, log } = (await Replicas.open(2)).get(2);
+    const records = batch(['a'], { partitionLeaderEpoch: 1 });
+    await follower!.take({ fetchOffset: 0, records, highWatermark: 9, logStartOffset: 5 });
+    expect([log.logStartOffset, log.logEndOffset]).toEqual([1, 1]);
+  });
+
+  it('keeps on in the same role when only the in-sync replicas change', async () => {
+    const replicas = await Replicas.open(2);
+    const { follower } = replicas.get(2);
+    replicas.update({ isr: [1] });
+    expect(replicas.get(2).follower).toBe(follower);
+  });
+
+  it.each([
+    // FollowerFetchOutOfRangeHigh and …Low of AbstractFetcherThreadTest.
+    ['truncates to the end of a leader that has less', { logStartOffset: 0, logEndOffset: 2 }, [0, 2]],
+    ['begins anew where a leader begins that has none of it', { logStartOffset: 7, logEndOffset: 9 }, [7, 7]],
+    ['stays as it is otherwise', { logStartOffset: 1, logEndOffset: 9 }, [0, 3]],
+  ] as const)('whose fetch is out of range %s', async (_what, leader, expected) => {
+    const replicas = await Replicas.open(2);
+    for (const value of ['a', 'b', 'c']) await replicas.append(value);
+    await replicas.follow(2);
+    const { follower, log } = replicas.get(2);
+    await follower!.outOfRange(leader);
+    expect([log.logStartOffset, log.logEndOffset]).toEqual(expected);
+  });
+});

@@ -1,0 +1,104 @@
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { LogManager } from '../../../src/broker/log/directories/log-manager.ts';
+import { defaultLogConfig } from '../../../src/broker/log/log-config.ts';
+import { emptyImage, type MetadataImage } from '../../../src/broker/metadata/image/image.ts';
+import { ReplicaManager } from '../../../src/broker/replication/replica-manager.ts';
+import { SimulatedClock } from '../../../src/common/platform/clock.ts';
+import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
+import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
+import { linesLogger } from '../../support/lines-logger.ts';
+import { batch, NOW, TOPIC_ID } from '../log/fixture.ts';
+import { IDS, ORDERS } from './lives.ts';
+import { ledBy, MAX_LAG_MS } from './replicas.ts';
+
+const CHANGED = { changed: ['orders'], deleted: [] };
+
+/** Topic `orders` with one replica per partition, on these brokers. Partition 0 is in `/a`, partition 1 in `/b`. */
+function imageWith(brokerIds: readonly number[], epoch = 1): MetadataImage {
+  const registrations = brokerIds.map((id, partition) => ({
+    ...ledBy([id], epoch),
+    partition,
+    partitionEpoch: epoch,
+    directories: [[...IDS.values()][partition]!],
+  }));
+  const topic = { name: 'orders', id: TOPIC_ID, partitions: new Map(registrations.entries()) };
+  return {
+    ...emptyImage('cluster'),
+    topicsById: new Map([[TOPIC_ID, topic]]),
+    topicsByName: new Map([['orders', topic]]),
+  };
+}
+
+/** Broker 1 with two empty log directories, after it has applied `image`. */
+async function start(image: MetadataImage, followedImage = emptyImage('cluster')) {
+  const clock = new SimulatedClock(NOW);
+  const fs = new MemoryFileSystem();
+  const logs = await LogManager.open({
+    dirs: [...IDS.keys()],
+    directoryIds: IDS,
+    fs,
+    clock,
+    logger: silentLogger,
+    configFor: () => defaultLogConfig,
+  });
+  onTestFinished(() => logs.close());
+  const lines: string[] = [];
+  const replicas = new ReplicaManager({
+    localBrokerId: 1,
+    brokerEpoch: () => 101,
+    logs,
+    clock,
+    logger: linesLogger(lines),
+    image: () => image,
+    followedImage,
+    maxLagMs: MAX_LAG_MS,
+    throttle: { windows: 11, windowMs: 1000, bytesPerSecond: () => Number.POSITIVE_INFINITY },
+    alterPartitions: vi.fn(),
+  });
+  await replicas.apply(image, CHANGED);
+  return { fs, logs, replicas, lines };
+}
+
+const namesOf = (replicas: ReplicaManager) => [...replicas.all()].map(({ name }) => name).sort();
+
+it('creates the replicas that are assigned to this broker', async () => {
+  const { replicas } = await start(imageWith([1, 2]));
+  expect(namesOf(replicas)).toEqual(['orders-0']);
+});
+
+it('removes a replica and its log after a reassignment to another broker', async () => {
+  const { replicas, logs } = await start(imageWith([1, 1]));
+  const deleted = vi.spyOn(logs, 'delete');
+  await replicas.apply(imageWith([2, 1], 2), CHANGED);
+  expect(namesOf(replicas)).toEqual(['orders-1']);
+  await deleted.mock.results[0]!.value;
+  expect([...logs.all()].map(({ directory }) => directory)).toEqual(['/b/orders-1']);
+});
+
+it('removes the replicas and logs of a deleted topic', async () => {
+  const { replicas, logs } = await start(imageWith([1, 1]));
+  const deleted = vi.spyOn(logs, 'delete');
+  await replicas.apply(emptyImage('cluster'), { changed: [], deleted: ['orders'] });
+  await deleted.mock.results[0]!.value;
+  expect([namesOf(replicas), [...logs.all()]]).toEqual([[], []]);
+});
+
+it('notifies waiting requests of the partitions in a failed log directory, and of no others', async () => {
+  const { replicas, fs } = await start(imageWith([1, 1]));
+  fs.inject({ operation: 'write', path: /^\/a\//, code: 'EIO' });
+  await expect(replicas.get(ORDERS).append(batch(['a']), 'client')).rejects.toMatchObject({
+    error: 'KAFKA_STORAGE_ERROR',
+  });
+  const notified: string[] = [];
+  replicas.onPartitionChange(({ name }) => notified.push(name));
+  replicas.onDirectoryFailure();
+  expect(notified).toEqual(['orders-0']);
+});
+
+it('keeps the only replica offline if its log is missing at startup, and logs how to recover', async () => {
+  const image = imageWith([1]);
+  const { replicas, lines } = await start(image, image);
+  expect(() => replicas.get(ORDERS)).toThrow(expect.objectContaining({ error: 'KAFKA_STORAGE_ERROR' }));
+  expect(lines).toEqual([expect.stringContaining('their logs are missing in /a')]);
+  expect(lines[0]).toContain(`samsa.log.dirs.lost=${IDS.get('/a')}`);
+});

@@ -1,0 +1,230 @@
+/** The replicas of one partition, each on a broker of its own, without a network: tests move batches and metadata. */
+
+import { KafkaError } from '../../../protocol/errors.ts';
+import type { LogConfig } from '../../../src/broker/log/log-config.ts';
+import type { BrokerRegistration, PartitionRegistration } from '../../../src/broker/metadata/image/image.ts';
+import { Fetch, type FetchAnswer, type FetchOptions, type FetchReads } from '../../../src/broker/replication/fetch.ts';
+import { FetchMemory, FOLLOWERS } from '../../../src/broker/replication/fetch-memory.ts';
+import type { AlteredIsr, IsrChange } from '../../../src/broker/replication/leader.ts';
+import { ParkedRequests } from '../../../src/broker/replication/parked-requests.ts';
+import { Partition } from '../../../src/broker/replication/partition.ts';
+import type { FetchPartition, PartitionRead } from '../../../src/broker/replication/partition-read.ts';
+import { ReplicationThrottle } from '../../../src/broker/replication/replication-throttle.ts';
+import { Traffic } from '../../../src/broker/replication/traffic.ts';
+import { BufferPool } from '../../../src/common/collections/buffer-pool.ts';
+import { SimulatedClock } from '../../../src/common/platform/clock.ts';
+import { type Logger, silentLogger } from '../../../src/common/platform/logging/logger.ts';
+import { batch, openLog, TOPIC_ID } from '../log/fixture.ts';
+
+export const MAX_LAG_MS = 30_000;
+
+interface Proposal {
+  readonly change: IsrChange;
+  readonly resolve: (altered: AlteredIsr) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+interface Wanted {
+  readonly fetchOffset: number;
+  readonly currentLeaderEpoch?: number;
+  readonly lastFetchedEpoch?: number;
+  readonly logStartOffset?: number;
+  readonly maxBytes?: number;
+}
+
+interface ReplicasOptions {
+  readonly isr?: readonly number[];
+  readonly config?: Partial<LogConfig>;
+  readonly leaderEpoch?: number;
+  readonly logger?: Logger;
+}
+
+/** For the replicas on a broker, with Kafka's windows of 11 × 1 s. */
+export function throttle(
+  { clock }: Pick<Replicas, 'clock'>,
+  role: 'leader' | 'follower',
+  localBrokerId: number,
+  bytesPerSecond: () => number,
+): ReplicationThrottle {
+  return new ReplicationThrottle({ clock, role, localBrokerId, bytesPerSecond, windowMs: 1000, windows: 11 });
+}
+
+/** Partition 0 with all replicas in sync, led by the first. */
+export function ledBy(replicas: readonly number[], leaderEpoch: number): PartitionRegistration {
+  return {
+    partition: 0,
+    replicas,
+    isr: replicas,
+    removingReplicas: [],
+    addingReplicas: [],
+    leader: replicas[0]!,
+    leaderEpoch,
+    partitionEpoch: 1,
+    directories: [],
+    leaderRecoveryState: 0,
+    elr: [],
+    lastKnownElr: [],
+  };
+}
+
+export class Replicas {
+  readonly clock = new SimulatedClock();
+  /** As the metadata has them: broker 1 is in broker epoch 101. */
+  readonly brokers = new Map<number, BrokerRegistration>();
+  readonly partitions = new Map<number, Partition>();
+  /** Changes of the ISR that the controller has not answered. */
+  readonly proposals: Proposal[] = [];
+  /** Shared by the fetches of all brokers. */
+  readonly fetchMemory = new FetchMemory(1024 ** 2);
+  /** Fetches that wait, by the broker that they came to. */
+  readonly #parked = new Map<number, ParkedRequests>();
+  /** As in a fetch session, a fetch that repeats the last one has the same object. */
+  readonly #wanted = new Map<string, FetchPartition>();
+  registration: PartitionRegistration;
+
+  private constructor(registration: PartitionRegistration) {
+    this.registration = registration;
+  }
+
+  /** Brokers 1 to `count`, led by 1. */
+  static async open(
+    count: number,
+    { isr, config = {}, leaderEpoch = 1, logger = silentLogger }: ReplicasOptions = {},
+  ): Promise<Replicas> {
+    const ids = Array.from({ length: count }, (_, index) => index + 1);
+    const replicas = new Replicas({ ...ledBy(ids, leaderEpoch), isr: isr ?? ids });
+    for (const id of ids) await replicas.#openBroker(id, config, logger);
+    return replicas;
+  }
+
+  async #openBroker(id: number, config: Partial<LogConfig>, logger: Logger): Promise<void> {
+    this.broker(id, {});
+    const { log } = await openLog(config);
+    const ports = {
+      localBrokerId: id,
+      clock: this.clock,
+      logger,
+      brokers: () => this.brokers,
+      isrCounts: { shrinks: 0, expands: 0, refused: 0 },
+      totalTraffic: new Traffic(),
+      maxLagMs: MAX_LAG_MS,
+      alterIsr: (change: IsrChange) =>
+        new Promise<AlteredIsr>((resolve, reject) => this.proposals.push({ change, resolve, reject })),
+    };
+    const parked = new ParkedRequests(this.clock);
+    this.#parked.set(id, parked);
+    const onChange = ({ name }: Partition): void => parked.checkAndComplete(name);
+    const { registration } = this;
+    this.partitions.set(id, new Partition({ log, topicId: TOPIC_ID, registration, ports, onChange }));
+  }
+
+  /** Changes what the metadata says of a broker. */
+  broker(id: number, change: Partial<BrokerRegistration>): void {
+    const before = this.brokers.get(id) ?? {
+      ...{ id, epoch: 100 + id, incarnationId: '', endpoints: [], features: [], rack: null },
+      ...{ fenced: false, inControlledShutdown: false, directories: [], cordonedDirectories: null },
+    };
+    this.brokers.set(id, { ...before, ...change });
+  }
+
+  get(id: number): Partition {
+    return this.partitions.get(id)!;
+  }
+
+  get leader(): Partition {
+    return this.get(this.registration.leader);
+  }
+
+  /** New metadata, which `brokers` get at once. */
+  update(change: Partial<PartitionRegistration>, brokers: readonly number[] = [...this.partitions.keys()]): void {
+    this.registration = { ...this.registration, partitionEpoch: this.registration.partitionEpoch + 1, ...change };
+    for (const id of brokers) this.get(id).update(this.registration);
+  }
+
+  /** The next leader epoch, led by `leader`. */
+  elect(leader: number, change: Partial<PartitionRegistration> = {}, brokers?: readonly number[]): void {
+    this.update({ leader, leaderEpoch: this.registration.leaderEpoch + 1, ...change }, brokers);
+  }
+
+  append(...values: string[]) {
+    return this.leader.append(batch(values), 'client');
+  }
+
+  /** The controller decides the oldest change that waits, and tells the leader alone, unless the answer is lost. */
+  async decideIsr(isAnswered = true): Promise<void> {
+    const { change, resolve, reject } = this.proposals.shift()!;
+    const { leaderEpoch, partitionEpoch } = this.registration;
+    if (change.leaderEpoch !== leaderEpoch) reject(new KafkaError('FENCED_LEADER_EPOCH', 'no'));
+    else if (change.partitionEpoch !== partitionEpoch) reject(new KafkaError('INVALID_UPDATE_VERSION', 'no'));
+    else {
+      this.update({ isr: change.newIsr.map(({ brokerId }) => brokerId) }, []);
+      if (isAnswered) resolve(this.registration);
+    }
+    await Promise.resolve();
+  }
+
+  async refuseIsr(error: unknown): Promise<void> {
+    this.proposals.shift()!.reject(error);
+    await Promise.resolve();
+  }
+
+  /** A fetch as it comes from broker `id`, or from a consumer, to the leader that the metadata names. */
+  async fetch(
+    id: number | undefined,
+    wanted: Wanted,
+    options: Partial<FetchOptions> = {},
+    leaderId = this.registration.leader,
+  ): Promise<PartitionRead> {
+    const found = await this.startFetch(id, wanted, options, leaderId);
+    return found![0]!;
+  }
+
+  startFetch(
+    id: number | undefined,
+    wanted: Wanted,
+    options: Partial<FetchOptions> = {},
+    leaderId = this.registration.leader,
+    response: Partial<FetchAnswer> = {},
+  ): FetchReads | PromiseLike<FetchReads> {
+    const parked = this.#parked.get(leaderId)!;
+    const key = JSON.stringify([id, leaderId, wanted]);
+    const all = this.#wanted.get(key) ?? {
+      ...{ topic: 'orders', topicId: TOPIC_ID, partition: 0, maxBytes: 1024 ** 2 },
+      ...{ currentLeaderEpoch: -1, lastFetchedEpoch: -1, logStartOffset: 0, ...wanted },
+    };
+    this.#wanted.set(key, all);
+    return new Fetch(
+      [all],
+      {
+        ...{ maxWaitMs: 0, minBytes: 1, maxBytes: 1024 ** 2, mayStayInFile: false },
+        ...{ readsAnyReplica: false, closestReplica: undefined, throttle: undefined },
+        client: id === undefined ? 'User:alice' : FOLLOWERS,
+        isolation: id === undefined ? 'highWatermark' : 'logEnd',
+        follower: id === undefined ? undefined : { brokerId: id, brokerEpoch: this.brokers.get(id)?.epoch ?? -1 },
+        find: () => this.get(leaderId),
+        ...options,
+      },
+      {
+        ...{ answerTurn: () => true, onDisconnect: () => () => {}, onAnswerSent: (sent) => sent() },
+        ...{ waitEnded: () => {}, hasRecords: false },
+        ...response,
+      },
+      { parked, fetchMemory: this.fetchMemory, buffers: new BufferPool() },
+    ).start();
+  }
+
+  /**
+   * One round of a follower: it fetches from the leader that it knows, and takes what that answers. Returns the error, if
+   * there is one.
+   */
+  async follow(id: number): Promise<string | undefined> {
+    const { follower, leaderId } = this.get(id);
+    const wanted = follower!.nextFetch;
+    const answer = await this.fetch(id, wanted, {}, leaderId);
+    const { error, data, highWatermark, logStartOffset, divergingEpoch } = answer;
+    if (error !== undefined) return error.error;
+    const records = Buffer.concat(data.records);
+    await follower!.take({ fetchOffset: wanted.fetchOffset, records, highWatermark, logStartOffset, divergingEpoch });
+    return undefined;
+  }
+}

@@ -1,0 +1,81 @@
+import { describe, expect, it } from 'vitest';
+import { KafkaError } from '../../../../protocol/errors.ts';
+import {
+  TransactionVerifier,
+  type TransactionVerifierOptions,
+} from '../../../../src/broker/replication/transactions/transaction-verifier.ts';
+import { SimulatedClock } from '../../../../src/common/platform/clock.ts';
+
+const COORDINATOR = 5;
+
+const REQUEST = {
+  ...{ transactionalId: 'tx', producerId: 7, producerEpoch: 2, mayAdd: true },
+  partitions: [
+    { topic: 'orders', partition: 3 },
+    { topic: 'sales', partition: 0 },
+  ],
+};
+
+function verifierWith(
+  ask: TransactionVerifierOptions['ask'],
+  coordinatorOf: () => number | undefined = () => COORDINATOR,
+) {
+  const clock = new SimulatedClock();
+  const options = { clock, ask, coordinatorOf, retryBackoffMs: 20, retryMaxMs: 100 };
+  return { clock, verifier: new TransactionVerifier(options) };
+}
+
+describe('the verification of a transaction', () => {
+  it('is a request to its coordinator', async () => {
+    const asked: unknown[] = [];
+    const { verifier } = verifierWith(async (...request) => {
+      asked.push(request);
+      return ['NONE', 'TRANSACTION_ABORTABLE'];
+    });
+    expect(await verifier.verify(REQUEST)).toEqual(['NONE', 'TRANSACTION_ABORTABLE']);
+    expect(asked).toEqual([[COORDINATOR, REQUEST]]);
+  });
+
+  it.each([
+    ['a producer that was fenced', () => new KafkaError('PRODUCER_FENCED', ''), 'INVALID_PRODUCER_EPOCH'],
+    ['a broker without permission', () => new KafkaError('CLUSTER_AUTHORIZATION_FAILED', ''), 'INVALID_TXN_STATE'],
+    ['a coordinator that cannot be reached', () => new Error('closed'), 'NETWORK_EXCEPTION'],
+    ['a coordinator that is older than verifications', () => new KafkaError('UNSUPPORTED_VERSION', ''), 'NONE'],
+  ])('of %s', async (_what, failure, error) => {
+    const { verifier } = verifierWith(() => Promise.reject(failure()));
+    expect(await verifier.verify(REQUEST)).toEqual([error, error]);
+  });
+
+  it('fails while no broker coordinates the transaction', async () => {
+    const { verifier } = verifierWith(
+      async () => ['NONE', 'NONE'],
+      () => undefined,
+    );
+    expect(await verifier.verify(REQUEST)).toEqual(['COORDINATOR_NOT_AVAILABLE', 'COORDINATOR_NOT_AVAILABLE']);
+  });
+
+  it('is repeated for a moment while the previous transaction is being completed', async () => {
+    let count = 0;
+    const { clock, verifier } = verifierWith(async () =>
+      ++count < 3 ? ['NONE', 'CONCURRENT_TRANSACTIONS'] : ['NONE'],
+    );
+    const verifying = verifier.verify(REQUEST);
+    for (const ms of [0, 20, 20]) await clock.advance(ms);
+    expect(await verifying).toEqual(['NONE']);
+    expect(count).toBe(3);
+  });
+
+  it('gives up after a while, and at once for clients that added the partitions themselves', async () => {
+    let count = 0;
+    const { clock, verifier } = verifierWith(async () => {
+      count++;
+      return ['CONCURRENT_TRANSACTIONS'];
+    });
+    expect(await verifier.verify({ ...REQUEST, mayAdd: false })).toEqual(['CONCURRENT_TRANSACTIONS']);
+    expect(count).toBe(1);
+    const verifying = verifier.verify(REQUEST);
+    for (const ms of [0, 20, 20, 20, 20, 20]) await clock.advance(ms);
+    expect(await verifying).toEqual(['CONCURRENT_TRANSACTIONS']);
+    expect(count).toBe(7);
+  });
+});

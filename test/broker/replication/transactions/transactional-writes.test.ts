@@ -1,0 +1,143 @@
+import { describe, expect, it } from 'vitest';
+import type { ErrorName, KafkaError } from '../../../../protocol/errors.ts';
+import type { VerificationRequest } from '../../../../src/broker/replication/transactions/transaction-verifier.ts';
+import { TransactionalWrites } from '../../../../src/broker/replication/transactions/transactional-writes.ts';
+import { SimulatedClock } from '../../../../src/common/platform/clock.ts';
+import { openLog, produced } from '../../log/fixture.ts';
+
+interface Asked extends VerificationRequest {
+  answer(...errors: ErrorName[]): void;
+}
+
+/** Partitions of the topic `orders`, and a coordinator that answers when the test says so. */
+async function bench(count = 1, isVerificationEnabled = () => true) {
+  const partitions = await Promise.all(
+    Array.from({ length: count }, async (_, partition) => ({
+      name: `orders-${partition}`,
+      topicPartition: { topic: 'orders', partition },
+      log: (await openLog()).log,
+      checkLeader: () => {},
+    })),
+  );
+  const asked: Asked[] = [];
+  const results: string[] = [];
+  const writes = new TransactionalWrites({
+    clock: new SimulatedClock(),
+    isVerificationEnabled,
+    verifier: {
+      verify: (request) => new Promise((resolve) => asked.push({ ...request, answer: (...all) => resolve(all) })),
+    },
+  });
+  /** Admits a batch and appends it when it may be. Its result is in `results` later. */
+  const write = (
+    index: number,
+    baseSequence: number,
+    more: { addsPartition?: boolean; producerEpoch?: number } = {},
+  ) => {
+    const { addsPartition = true, producerEpoch = 0 } = more;
+    const partition = partitions[index]!;
+    const name = `${index}:${baseSequence}`;
+    const refused = (thrown: unknown) => results.push(`${name} ${(thrown as KafkaError).error}`);
+    const records = produced(7, baseSequence, ['a'], { producerEpoch, isTransactional: true });
+    writes.admit(
+      partition,
+      { transactionalId: 'tx', producerId: 7, producerEpoch, baseSequence, addsPartition },
+      {
+        refused,
+        verified: () =>
+          partition.log.startAppend(
+            records,
+            { leaderEpoch: 0, origin: 'client', ...writes.rules },
+            { refused, appended: () => results.push(name) },
+          ),
+      },
+    );
+  };
+  return { partitions, asked, results, write };
+}
+
+/** Lets promises and writes settle. */
+const settled = () => new SimulatedClock().advance(0).then(() => new SimulatedClock().advance(0));
+
+describe('batches of a transaction', () => {
+  it('wait for one request for all partitions, and keep their order', async () => {
+    const { asked, results, write } = await bench(2);
+    write(0, 0);
+    write(0, 1);
+    write(1, 0);
+    await settled();
+    expect(results).toEqual([]);
+    expect(asked).toHaveLength(1);
+    expect(asked[0]).toMatchObject({
+      ...{ transactionalId: 'tx', producerId: 7, producerEpoch: 0, mayAdd: true },
+      partitions: [
+        { topic: 'orders', partition: 0 },
+        { topic: 'orders', partition: 1 },
+      ],
+    });
+    write(0, 2);
+    asked[0]!.answer('NONE', 'NONE');
+    await settled();
+    expect(results.filter((name) => name.startsWith('0'))).toEqual(['0:0', '0:1', '0:2']);
+    write(0, 3);
+    await settled();
+    expect(results).toContain('0:3');
+    expect(asked).toHaveLength(1);
+  });
+
+  it('in further partitions are verified together, after the running request', async () => {
+    const { asked, results, write } = await bench(3);
+    write(0, 0);
+    await settled();
+    write(1, 0);
+    write(2, 0);
+    await settled();
+    expect(asked).toHaveLength(1);
+    asked[0]!.answer('NONE');
+    await settled();
+    expect(asked[1]?.partitions.map(({ partition }) => partition)).toEqual([1, 2]);
+    asked[1]!.answer('NONE', 'TRANSACTION_ABORTABLE');
+    await settled();
+    expect(results.sort()).toEqual(['0:0', '1:0', '2:0 TRANSACTION_ABORTABLE']);
+  });
+
+  it('are all refused if the coordinator refuses the first, and verified again when they are sent again', async () => {
+    const { asked, results, write } = await bench();
+    write(0, 0);
+    write(0, 1);
+    await settled();
+    asked[0]!.answer('NOT_COORDINATOR');
+    await settled();
+    expect(results.splice(0)).toEqual(['0:0 NOT_COORDINATOR', '0:1 NOT_COORDINATOR']);
+    write(0, 1);
+    await settled();
+    asked[1]!.answer('NONE');
+    await settled();
+    // The first batch must come first.
+    expect(results.splice(0)).toEqual(['0:1 OUT_OF_ORDER_SEQUENCE_NUMBER']);
+    write(0, 0);
+    write(0, 1);
+    await settled();
+    expect(results).toEqual(['0:0', '0:1']);
+  });
+
+  it('of other producers do not wait', async () => {
+    const { partitions, results, write } = await bench();
+    write(0, 0);
+    await settled();
+    const { log } = partitions[0]!;
+    await log.appendAsLeader(produced(8, 0, ['b']), { leaderEpoch: 0, origin: 'client' });
+    expect(results).toEqual([]);
+  });
+
+  it('are not verified if the broker is configured so, but added', async () => {
+    const { asked, results, write } = await bench(1, () => false);
+    write(0, 0, { addsPartition: false });
+    await settled();
+    expect(results.splice(0)).toEqual(['0:0']);
+    expect(asked).toEqual([]);
+    write(0, 0, { producerEpoch: 1 });
+    await settled();
+    expect(asked).toHaveLength(1);
+  });
+});

@@ -1,0 +1,173 @@
+import fc from 'fast-check';
+import { describe, expect, test } from 'vitest';
+import {
+  type ScramMechanism,
+  saltPassword,
+  scramMechanism,
+  scramMechanisms,
+  serverKeysOf,
+} from '../../../../protocol/sasl/scram.ts';
+import { SaslFailure } from '../../../../src/broker/security/sasl/mechanism.ts';
+import {
+  type ScramCredentials,
+  ScramServer,
+  type ScramVerifier,
+} from '../../../../src/broker/security/sasl/scram-server.ts';
+import { ScramClient } from '../../../../src/client/scram-client.ts';
+import { type Random, seededRandom } from '../../../../src/common/platform/random.ts';
+
+const SHA_256 = scramMechanism('SCRAM-SHA-256');
+
+function verifierOf(mechanism: ScramMechanism, password: string, salt = Buffer.from('salt'), iterations = 4096) {
+  return { ...serverKeysOf(mechanism, saltPassword(mechanism, password, salt, iterations)), salt, iterations };
+}
+
+const cheap = new Map(scramMechanisms.map((mechanism) => [mechanism, verifierOf(mechanism, 'password')]));
+
+/** Users with one password, and a token of which it is the HMAC. */
+function credentials(users: Readonly<Record<string, ScramVerifier>> = {}): ScramCredentials {
+  return {
+    user: (mechanism, name) => users[name] ?? (name === 'user' ? cheap.get(mechanism) : undefined),
+    token: (mechanism, id) =>
+      id === 'token' ? { ...cheap.get(mechanism)!, owner: 'alice', expiresAtMs: 7 } : undefined,
+  };
+}
+
+function server(users?: Readonly<Record<string, ScramVerifier>>, random: Random = seededRandom(1)): ScramServer {
+  return new ScramServer(SHA_256, credentials(users), random);
+}
+
+function say(exchange: ScramServer, message: string) {
+  const { challenge, identity } = exchange.step(Buffer.from(message));
+  return { challenge: challenge.toString(), identity };
+}
+
+/** A whole exchange with Samsa's own client. */
+function login(exchange: ScramServer, client: ScramClient) {
+  const { challenge } = say(exchange, client.first());
+  const { challenge: last, identity } = say(exchange, client.final(challenge));
+  client.verify(last);
+  return identity;
+}
+
+describe('SCRAM server', () => {
+  test('sends the server messages of RFC 7677', () => {
+    // Section 3; the part of the nonce that is the server's is 24 characters of base64 here.
+    const rfcNonce = '%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0';
+    const random = { bytes: () => ({ toString: () => rfcNonce }) as unknown as Buffer, float: () => 0 };
+    const user = verifierOf(SHA_256, 'pencil', Buffer.from('W22ZaJ0SNY7soEsUEjb6gQ==', 'base64'));
+    const exchange = new ScramServer(SHA_256, credentials({ user }), random);
+    expect(say(exchange, 'n,,n=user,r=rOprNGfwEbeRWgbNEkqO')).toEqual({
+      challenge: `r=rOprNGfwEbeRWgbNEkqO${rfcNonce},s=W22ZaJ0SNY7soEsUEjb6gQ==,i=4096`,
+      identity: null,
+    });
+    const final = `c=biws,r=rOprNGfwEbeRWgbNEkqO${rfcNonce},p=dHzbZapWIk4jUhN+Ute9ytag9zjfMHgsqmmiz7AndVQ=`;
+    expect(say(exchange, final)).toEqual({
+      challenge: 'v=6rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4=',
+      identity: { principal: { type: 'User', name: 'user', tokenAuthenticated: false }, expiresAtMs: null },
+    });
+  });
+
+  test.each(scramMechanisms.map(({ name }) => name))('%s: a client with the password is let in, no other', (name) => {
+    const begin = () => new ScramServer(scramMechanism(name), credentials(), seededRandom(2));
+    expect(login(begin(), new ScramClient(name, 'user', 'password', 'n'))?.principal.name).toBe('user');
+    expect(() => login(begin(), new ScramClient(name, 'user', 'Password', 'n'))).toThrow('does not know the password');
+    expect(() => login(begin(), new ScramClient(name, 'unknown', 'password', 'n'))).toThrow('no such user');
+  });
+
+  test('a token authenticates its owner until it expires; token ids and user names are not interchangeable', () => {
+    const client = (name: string, tokenAuth: boolean) =>
+      new ScramClient('SCRAM-SHA-256', name, 'password', 'n', tokenAuth);
+    expect(login(server(), client('token', true))).toEqual({
+      principal: { type: 'User', name: 'alice', tokenAuthenticated: true },
+      expiresAtMs: 7,
+    });
+    expect(() => login(server(), client('token', false))).toThrow('no such user');
+    expect(() => login(server(), client('user', true))).toThrow('no such delegation token');
+  });
+
+  test.each([
+    ['', 'first message'],
+    ['n,,n=user', 'first message'],
+    ['n,,n=user,r=', 'first message'],
+    ['n,,n=us,er,r=n', 'first message'],
+    ['n,,n=us=er,r=n', 'first message'],
+    ['n,,n=us=2cer,r=n', 'first message'],
+    ['n,,n=\u00fcser,r=n', 'first message'],
+    ['n,,m=ext,n=user,r=n', 'first message'],
+    ['n,,n=user,r=n n', 'first message'],
+    ['n,,n=user,r=n,', 'first message'],
+    ['n,,n=user,r=n\n', 'first message'],
+    ['y,,n=user,r=n', 'first message'],
+    ['p=tls-unique,,n=user,r=n', 'first message'],
+    ['n,a=admin,n=user,r=n', 'authorization id that is different'],
+    ['n,,n=weak,r=n', 'too few iterations'],
+  ])('%j ends it', (message, reason) => {
+    const weak = verifierOf(SHA_256, 'password', Buffer.from('salt'), 4095);
+    expect(() => say(server({ weak }), message)).toThrow(
+      expect.objectContaining({ message: expect.stringMatching(reason) }),
+    );
+  });
+
+  test('a name may have commas and equals signs, and be said twice', () => {
+    const exchange = server({ 'a=2C,b': cheap.get(SHA_256)! });
+    expect(say(exchange, 'n,a=a=3D2C=2Cb,n=a=3D2C=2Cb,r=n').challenge).toMatch(/^r=n.{24},s=c2FsdA==,i=4096$/);
+  });
+
+  test.each([
+    ['', 'final message is not'],
+    ['c=biws,r=NONCE', 'final message is not'],
+    ['c=biws,r=NONCE,p=', 'does not know the password'],
+    ['c=biws,r=NONCE,p=AAAA', 'does not know the password'],
+    [`c=biws,r=NONCE,p=${Buffer.alloc(64).toString('base64')}`, 'does not know the password'],
+    ['c=biws,r=NONCE,p=AAA', 'final message is not'],
+    ['c=biws,r=nNONCE,p=AAAA', 'another nonce'],
+    ['c=biws,r=n,p=AAAA', 'another nonce'],
+  ])('then %j ends it', (message, reason) => {
+    const exchange = server();
+    const nonce = /^r=([^,]+),/.exec(say(exchange, 'n,,n=user,r=n').challenge)![1]!;
+    expect(() => say(exchange, message.replace('NONCE', nonce))).toThrow(reason);
+  });
+
+  test('random messages are refused or answered with a challenge, and never authenticate', () => {
+    const piece = fc.constantFrom(
+      'n,',
+      ',',
+      'n=',
+      'r=',
+      'c=biws',
+      'p=',
+      'a=',
+      'user',
+      'token',
+      'tokenauth=true',
+      '=2C',
+      'm=x',
+    );
+    const message = fc.oneof(
+      fc.string({ unit: 'binary' }),
+      fc.array(fc.oneof(piece, fc.string())).map((all) => all.join('')),
+    );
+    fc.assert(
+      fc.property(fc.array(message, { maxLength: 3 }), (messages) => {
+        const exchange = server();
+        for (const each of ['n,,n=user,r=n', ...messages]) {
+          try {
+            expect(exchange.step(Buffer.from(each)).identity).toBeNull();
+          } catch (failure) {
+            expect(failure).toBeInstanceOf(SaslFailure);
+            return;
+          }
+        }
+      }),
+    );
+  });
+
+  test('the time for a message grows no faster than its length', () => {
+    // Quadratic time would be hours.
+    const long = 5_000_000;
+    for (const evil of ['=2C', 'a', 'a=b,', 'n=', ',r=']) {
+      expect(() => say(server(), `n,,n=${evil.repeat(long / evil.length)}`)).toThrow(SaslFailure);
+    }
+  });
+});

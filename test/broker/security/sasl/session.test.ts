@@ -1,0 +1,205 @@
+import fc from 'fast-check';
+import { describe, expect, test } from 'vitest';
+import { ErrorCode } from '../../../../protocol/errors.ts';
+import type { Principal } from '../../../../src/broker/security/principal.ts';
+import { type SaslExchange, SaslFailure } from '../../../../src/broker/security/sasl/mechanism.ts';
+import { type Authenticated, SaslSession } from '../../../../src/broker/security/sasl/session.ts';
+import {
+  type Incoming,
+  type SaslState,
+  saslTransitions,
+  saslVerdicts,
+} from '../../../../src/broker/security/sasl/states.ts';
+import { SimulatedClock } from '../../../../src/common/platform/clock.ts';
+
+const START_MS = 1_700_000_000_000;
+
+/** `more` asks for another token, `user X` and `token X UNTIL` are let in, anything else is refused. */
+const exchange: SaslExchange = {
+  step(token) {
+    const [word, name = '', until] = token.toString().split(' ');
+    if (word === 'more') return { challenge: Buffer.from('more'), identity: null };
+    if (word !== 'user' && word !== 'token') throw new SaslFailure('no', word === 'told' ? { toClient: 'no' } : {});
+    const principal: Principal = { type: 'User', name, tokenAuthenticated: word === 'token' };
+    return {
+      challenge: Buffer.from('fine'),
+      identity: { principal, expiresAtMs: until === undefined ? null : Number(until) },
+    };
+  },
+};
+
+function begin(maxReauthMs = 0) {
+  const clock = new SimulatedClock(START_MS);
+  const known: Authenticated[] = [];
+  const session = new SaslSession({
+    mechanisms: new Map([
+      ['A', { maxReauthMs, begin: () => exchange }],
+      ['B', { maxReauthMs: 0, begin: () => exchange }],
+    ]),
+    clock,
+    onAuthenticated: (authenticated) => known.push(authenticated),
+  });
+  const authenticate = (token: string, version = 2) => session.authenticate(Buffer.from(token), version);
+  const login = (token = 'user alice') => {
+    expect(session.judge('SaslHandshake')).toBe('serve');
+    session.handshake('A', 1);
+    expect(session.judge('SaslAuthenticate')).toBe('serve');
+    return authenticate(token);
+  };
+  return { session, clock, known, authenticate, login };
+}
+
+describe('a connection that authenticates', () => {
+  test('is complete after handshake and tokens, with versions before or not', () => {
+    for (const first of [['ApiVersions', 'SaslHandshake'], ['SaslHandshake']] as Incoming[][]) {
+      const { session, known, authenticate } = begin();
+      for (const incoming of first) {
+        expect(session.judge(incoming)).toBe('serve');
+        if (incoming === 'ApiVersions') session.toldVersions();
+      }
+      expect(session.handshake('A', 1)).toEqual({ errorCode: ErrorCode.NONE, mechanisms: ['A', 'B'] });
+      expect(authenticate('more')).toMatchObject({ errorCode: ErrorCode.NONE, authBytes: Buffer.from('more') });
+      expect([session.isComplete, known.length]).toEqual([false, 0]);
+      expect(authenticate('user alice')).toMatchObject({ errorCode: ErrorCode.NONE, sessionLifetimeMs: 0 });
+      expect([session.isComplete, session.isExpired]).toEqual([true, false]);
+      expect(known.map(({ principal }) => principal.name)).toEqual(['alice']);
+    }
+  });
+
+  test('gets the reason of the mechanism, or else that its credentials are invalid', () => {
+    expect(begin().login('told')).toMatchObject({ errorCode: 58, errorMessage: 'no' });
+    expect(begin().login('guess')).toMatchObject({
+      errorCode: 58,
+      errorMessage: 'Authentication failed during authentication due to invalid credentials with SASL mechanism A',
+    });
+    const { session, clock, login, authenticate } = begin(1000);
+    login();
+    clock.advance(1000);
+    session.beginReauthentication();
+    session.handshake('A', 1);
+    expect(authenticate('guess')).toMatchObject({
+      errorMessage: 'Authentication failed during re-authentication due to invalid credentials with SASL mechanism A',
+    });
+  });
+
+  test('has a session as long as its mechanism and its token allow', () => {
+    expect(begin(5000).login()).toMatchObject({ sessionLifetimeMs: 5000 });
+    expect(begin(5000).login(`token alice ${START_MS + 2000}`)).toMatchObject({ sessionLifetimeMs: 2000 });
+    expect(begin(1000).login(`token alice ${START_MS + 2000}`)).toMatchObject({ sessionLifetimeMs: 1000 });
+    const { session, clock, login } = begin();
+    expect(login(`token alice ${START_MS + 2000}`)).toMatchObject({ sessionLifetimeMs: 2000 });
+    clock.advance(2000);
+    expect(session.isExpired).toBe(false);
+    clock.advance(1);
+    expect(session.isExpired).toBe(true);
+    // One that has ended is no session at all.
+    const late = begin();
+    expect(late.login(`token alice ${START_MS - 1}`)).toMatchObject({ sessionLifetimeMs: 0 });
+    expect(late.session.isExpired).toBe(true);
+  });
+
+  test('authenticates again once a second, and only where its session ends', () => {
+    const { session, clock, login, authenticate } = begin(5000);
+    login();
+    expect(session.beginReauthentication()).toBe(true);
+    session.handshake('A', 1);
+    authenticate('user alice');
+    clock.advance(999);
+    expect(session.beginReauthentication()).toBe(false);
+    clock.advance(1);
+    expect(session.beginReauthentication()).toBe(true);
+    const forEver = begin();
+    forEver.login();
+    expect(forEver.session.beginReauthentication()).toBe(false);
+  });
+
+  test.each([
+    [0, false],
+    [1, true],
+  ])('with SaslAuthenticate version %i supports re-authentication (KIP-368): %s', (version, knowsReauthentication) => {
+    const { session, known, authenticate } = begin(5000);
+    session.handshake('A', 1);
+    authenticate('user alice', version);
+    expect(known).toMatchObject([{ knowsReauthentication }]);
+  });
+
+  test('fails if it re-authenticates with another mechanism', () => {
+    const { session, login } = begin(5000);
+    login();
+    session.beginReauthentication();
+    expect(session.handshake('B', 1)).toMatchObject({ errorCode: ErrorCode.NONE });
+    expect(session.judge('SaslAuthenticate')).toBe('fail');
+    expect(session.failure).toBe('another SASL mechanism than A was requested for re-authentication');
+  });
+
+  test('fails on an unexpected request, and accepts no credentials afterwards', () => {
+    const { session, known, authenticate } = begin();
+    session.handshake('A', 1);
+    expect(session.judge('other')).toBe('refuse');
+    expect(session.failure).toBe('unexpected request during SASL authentication');
+    expect(session.judge('SaslAuthenticate')).toBe('close');
+    expect([authenticate('user alice'), known]).toEqual([null, []]);
+  });
+
+  test('may come with a token the second time, for the same user', () => {
+    const { session, known, login, authenticate } = begin(5000);
+    login();
+    session.beginReauthentication();
+    session.handshake('A', 1);
+    expect(authenticate('token alice')).toMatchObject({ errorCode: ErrorCode.NONE });
+    expect(
+      known.map(({ principal, isReauthentication }) => [principal.tokenAuthenticated, isReauthentication]),
+    ).toEqual([
+      [false, false],
+      [true, true],
+    ]);
+  });
+});
+
+describe('the table of states', () => {
+  const states = Object.keys(saslTransitions) as SaslState[];
+
+  test('nothing follows a failure, and only a token or a finished login makes a connection known', () => {
+    expect(saslTransitions.FAILED).toEqual([]);
+    expect(new Set(Object.values(saslVerdicts.FAILED))).toEqual(new Set(['close']));
+    expect(states.filter((state) => saslTransitions[state].includes('COMPLETE'))).toEqual(['AUTHENTICATE']);
+  });
+
+  test('other requests are not served before authentication', () => {
+    for (const state of states) if (state !== 'COMPLETE') expect(saslVerdicts[state].other).not.toBe('serve');
+  });
+
+  test('no sequence of messages authenticates without a valid token, or after a failure', () => {
+    const action = fc.oneof(
+      fc.record({ incoming: fc.constantFrom<Incoming>('ApiVersions', 'SaslAuthenticate', 'other') }),
+      fc.record({ mechanism: fc.constantFrom('A', 'B', 'C'), version: fc.nat(1) }),
+      fc.record({ token: fc.constantFrom('more', 'user alice', 'user bob', 'guess', 'told') }),
+      fc.record({ waitMs: fc.constantFrom(1, 999, 1000, 6000) }),
+    );
+    fc.assert(
+      fc.property(fc.array(action, { maxLength: 12 }), (actions) => {
+        const { session, clock, known, authenticate } = begin(5000);
+        let isFailed = false;
+        const right: string[] = [];
+        for (const each of actions) {
+          if ('waitMs' in each) clock.advance(each.waitMs);
+          else if ('incoming' in each) {
+            if (session.judge(each.incoming) === 'serve' && each.incoming === 'ApiVersions') session.toldVersions();
+          } else if ('mechanism' in each) {
+            session.beginReauthentication();
+            if (session.judge('SaslHandshake') === 'serve') session.handshake(each.mechanism, each.version);
+          } else if (session.judge('SaslAuthenticate') === 'serve') {
+            const answer = authenticate(each.token);
+            if (Object(answer).errorCode === 0 && each.token.startsWith('user ')) right.push(each.token.slice(5));
+          }
+          if (isFailed) expect(session.state).toBe('FAILED');
+          isFailed = session.failure !== null;
+          if (session.isComplete) expect(right.length).toBeGreaterThan(0);
+        }
+        expect(known.map(({ principal }) => principal.name)).toEqual(right);
+        expect(new Set(right).size).toBeLessThanOrEqual(1);
+      }),
+      { numRuns: 500 },
+    );
+  });
+});

@@ -1,0 +1,60 @@
+/** `ssl-principals.jsonl.gz` is what Apache Kafka's SslPrincipalMapper answers (generators/SslPrincipals.java). */
+import { readFileSync } from 'node:fs';
+import { gunzipSync } from 'node:zlib';
+import { expect, test } from 'vitest';
+import { SslPrincipalMapper } from '../../../src/broker/security/ssl-principal-mapper.ts';
+
+interface Answers {
+  readonly rules: string;
+  readonly refused?: true;
+  /** One for each name; null where Kafka has none. */
+  readonly answers?: readonly (string | null)[];
+}
+
+const [first, ...rest] = gunzipSync(readFileSync(new URL('../../golden/ssl-principals.jsonl.gz', import.meta.url)))
+  .toString()
+  .trimEnd()
+  .split('\n');
+const names: string[] = JSON.parse(first!);
+const golden: Answers[] = rest.map((line) => JSON.parse(line));
+
+function ours(rules: string): Answers {
+  let mapper: SslPrincipalMapper;
+  try {
+    mapper = new SslPrincipalMapper(rules);
+  } catch {
+    return { rules, refused: true };
+  }
+  const answers = names.map((name) => {
+    try {
+      return mapper.principalOf(name);
+    } catch {
+      return null;
+    }
+  });
+  return { rules, answers };
+}
+
+/** What Java knows and neither RE2 nor JavaScript does. */
+const JAVA_ALONE = ['\\Z', '&&', 'a++', '[[:', '(?x)', '\\p{IsAlphabetic}', '\\h', '(?>'];
+const isJavas = ({ rules }: Answers): boolean => JAVA_ALONE.some((each) => rules.includes(each));
+
+test('rules map names as in Kafka', () => {
+  const differing = golden.flatMap((kafkas) => {
+    const own = ours(kafkas.rules);
+    return isJavas(kafkas) || JSON.stringify(own) === JSON.stringify(kafkas) ? [] : [{ own, kafkas }];
+  });
+  expect(golden.filter((each) => !isJavas(each) && each.answers !== undefined).length).toBeGreaterThan(300);
+  expect(differing).toEqual([]);
+});
+
+test('a pattern that only Java runs is refused, and not taken for another', () => {
+  for (const each of golden.filter(isJavas)) expect(ours(each.rules).refused, each.rules).toBe(true);
+  expect(() => new SslPrincipalMapper('RULE:CN=([\\w&&[^d]]+).*/$1/')).toThrow('is no pattern that can be run here');
+});
+
+test('a name of many parts does not hold the broker up', () => {
+  const rule = `RULE:^${'(.*?),'.repeat(8)}C=(.*?)$/$1/`;
+  // An engine that backtracks would try 10^13 ways, and never finish.
+  expect(() => new SslPrincipalMapper(rule).principalOf(`${'OU=a,'.repeat(200)}O=b`)).toThrow('no rule of');
+});

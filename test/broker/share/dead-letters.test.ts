@@ -1,0 +1,136 @@
+/** Dead-letter topics of share groups. Headers and rules are those of Apache Kafka 4.4 (KIP-1191). */
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { KafkaError } from '../../../protocol/errors.ts';
+import { Log } from '../../../src/broker/log/log.ts';
+import { BrokerClient } from '../../../src/broker/node/peers/broker-client.ts';
+import type { ConsumedMessage } from '../../../src/client/messages.ts';
+import { ConnectionError } from '../../../src/common/net/client-socket.ts';
+import { ACCEPT, GAP, REJECT, RELEASE } from '../../support/share-member.ts';
+import { LOCK_MS, Scene } from './scene.ts';
+
+const DLQ = 'dlq.jobs';
+const ENABLED = { 'errors.deadletterqueue.group.enable': 'true' };
+const GROUP = { 'errors.deadletterqueue.topic.name': DLQ, 'share.delivery.count.limit': '2' };
+const COPYING = { ...GROUP, 'errors.deadletterqueue.copy.record.enable': 'true' };
+
+function headersOf({ headers }: ConsumedMessage): Record<string, string> {
+  return Object.fromEntries(headers.map(({ key, value }) => [key.replace('__dlq.errors.', ''), `${value}`]));
+}
+
+it('rejected records and those that failed too often get a letter that says where they are', () =>
+  Scene.of({ group: GROUP }, async (scene) => {
+    await scene.createTopic(DLQ, ENABLED);
+    await scene.produce(5);
+    const a = await scene.member();
+    await a.take();
+    await a.say([0, 4, ACCEPT, REJECT, GAP, RELEASE, RELEASE]);
+    await a.take();
+    await a.say([3, 3, RELEASE]);
+    await scene.world.sleep(LOCK_MS + 100);
+    const letters = await scene.read(DLQ);
+    const source = { topic: 'jobs', partition: '0', group: 'workers' };
+    const exceeded = { ...source, 'delivery.count': '2', message: 'Offset delivery count exceeded the threshold.' };
+    expect(letters.map(headersOf)).toEqual([
+      { ...source, offset: '1', 'delivery.count': '1', message: 'Offset rejected by client.' },
+      { ...exceeded, offset: '3' },
+      { ...exceeded, offset: '4' },
+    ]);
+    expect(letters[0]).toMatchObject({ key: null, value: null });
+    expect(await scene.completed()).toBe(5);
+  }));
+
+it('copies keys and values that fit, in batches that the topic takes, although the member has left', () =>
+  Scene.of({ group: COPYING, topic: { 'compression.type': 'gzip' } }, async (scene) => {
+    await scene.createTopic(DLQ, { ...ENABLED, 'max.message.bytes': '1000' });
+    const values = Array.from({ length: 20 }, (_, i) => (i === 7 ? 'x'.repeat(2000) : `value ${i}`));
+    await scene.send(values.map((value, i) => ({ key: `key ${i}`, value, headers: { own: 'header' } })));
+    const a = await scene.member();
+    await a.take();
+    await a.acknowledge(
+      {
+        0: [
+          [0, 1, ACCEPT],
+          [2, 19, REJECT],
+        ],
+      },
+      { shareSessionEpoch: -1 },
+    );
+    await (await scene.member()).take({ maxWaitMs: 1000 });
+    const letters = await scene.read(DLQ);
+    const expected = values.map((value, i) => (i === 7 ? 'null null' : `key ${i} ${value}`)).slice(2);
+    expect(letters.map(({ key, value }) => `${key} ${value}`)).toEqual(expected);
+    expect(headersOf(letters[0]!)).not.toHaveProperty('own');
+  }));
+
+it('the next leader writes the letters that an earlier one could not', () =>
+  Scene.of({ group: COPYING }, async (scene) => {
+    await scene.createTopic(DLQ, ENABLED);
+    await scene.produce(1);
+    const a = await scene.member();
+    await a.take();
+    const original = BrokerClient.prototype.send;
+    const send = vi.spyOn(BrokerClient.prototype, 'send');
+    onTestFinished(() => send.mockRestore());
+    send.mockImplementation(function (this: BrokerClient, brokerId, api, body) {
+      return api[0].name === 'ProduceRequest'
+        ? Promise.reject(new ConnectionError('planted'))
+        : original.call(this, brokerId, api, body);
+    });
+    await a.say([0, 0, REJECT]);
+    await scene.world.sleep(5000);
+    expect(send.mock.calls.filter(([, [{ name }]]) => name === 'ProduceRequest')).toHaveLength(3);
+    send.mockRestore();
+    await scene.crash();
+    expect(await scene.read(DLQ)).toEqual([]);
+    expect(await (await scene.member()).take({ maxWaitMs: 1000 })).toBe('');
+    expect((await scene.read(DLQ)).map(({ value }) => `${value}`)).toEqual(['job']);
+  }));
+
+it.each([
+  { failsMs: 5000, value: 'job' },
+  { failsMs: 40_000, value: 'null' },
+])('a letter waits a while for a record that cannot be read: %o', ({ failsMs, value }) =>
+  Scene.of({ group: COPYING }, async (scene) => {
+    await scene.createTopic(DLQ, ENABLED);
+    await scene.produce(1);
+    const a = await scene.member();
+    await a.take();
+    const original = Log.prototype.readNow;
+    const read = vi.spyOn(Log.prototype, 'readNow').mockImplementation(function (this: Log, from, limits) {
+      if (this.topicPartition.topic === 'jobs') throw new KafkaError('KAFKA_STORAGE_ERROR', 'planted');
+      return original.call(this, from, limits);
+    });
+    onTestFinished(() => read.mockRestore());
+    await a.say([0, 0, REJECT]);
+    await scene.world.sleep(failsMs);
+    read.mockRestore();
+    await scene.world.sleep(5000);
+    expect((await scene.read(DLQ)).map((letter) => `${letter.value}`)).toEqual([value]);
+  }),
+);
+
+it('the broker creates the topic if it may', () =>
+  Scene.of({ group: GROUP, broker: { 'errors.deadletterqueue.auto.create.topics.enable': 'true' } }, async (scene) => {
+    await scene.produce(1);
+    const a = await scene.member();
+    await a.take();
+    await a.say([0, 0, REJECT]);
+    await scene.world.sleep(2000);
+    expect(await scene.read(DLQ)).toHaveLength(1);
+  }));
+
+it.each([
+  ['does not allow it', DLQ, {}],
+  ['lacks the prefix', 'letters', ENABLED],
+])('records are only archived if the topic %s', (_, topic, configs) =>
+  Scene.of({ group: { 'errors.deadletterqueue.topic.name': topic } }, async (scene) => {
+    await scene.createTopic(topic, configs);
+    await scene.produce(1);
+    const a = await scene.member();
+    await a.take();
+    await a.say([0, 0, REJECT]);
+    await scene.world.sleep(100);
+    expect(await scene.read(topic)).toEqual([]);
+    expect(await scene.completed()).toBe(1);
+  }),
+);

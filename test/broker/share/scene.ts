@@ -1,0 +1,132 @@
+/** A broker in virtual time with the topic `jobs` and the share group `workers`, whose state is initialized. */
+
+import type { Cluster } from '../../../src/client/cluster.ts';
+import { alterConfigs, ConfigOperation, ConfigResourceType } from '../../../src/client/configs.ts';
+import { throwIfFailed } from '../../../src/client/errors.ts';
+import { Fetcher } from '../../../src/client/fetch.ts';
+import type { Message } from '../../../src/client/messages.ts';
+import { Producer } from '../../../src/client/producer.ts';
+import { brokerConfig, OneBroker } from '../../simulation/one-broker.ts';
+import * as api from '../../support/apis.ts';
+import { INITIALIZE_STATE, RawShareMember, READ_SUMMARY } from '../../support/share-member.ts';
+
+export const TOPIC = 'jobs';
+export const GROUP = 'workers';
+/** Kafka's default. */
+export const LOCK_MS = 30_000;
+
+type Configs = Readonly<Record<string, string>>;
+
+const SETTINGS = {
+  'share.coordinator.state.topic.num.partitions': '1',
+  'transaction.state.log.num.partitions': '1',
+  // Minutes pass in these tests.
+  'broker.heartbeat.interval.ms': '60000',
+  'broker.session.timeout.ms': '600000',
+  'metadata.max.idle.interval.ms': '0',
+};
+const usual = brokerConfig(SETTINGS);
+
+export interface SceneOptions {
+  readonly group?: Configs;
+  readonly topic?: Configs;
+  readonly broker?: Configs;
+  readonly partitions?: number;
+}
+
+export class Scene {
+  readonly world = new OneBroker(1);
+  readonly client: Cluster = this.world.newClient();
+  topicId = '';
+  #partitions: number[] = [];
+  #members = 0;
+
+  /** Runs `play` while virtual time passes. The group begins at the earliest offset unless `options` say otherwise. */
+  static async of(options: SceneOptions, play: (scene: Scene) => Promise<void>): Promise<void> {
+    const scene = new Scene();
+    await scene.world.boot(options.broker === undefined ? usual : brokerConfig({ ...SETTINGS, ...options.broker }));
+    const playing = async (): Promise<void> => {
+      scene.#partitions = Array.from({ length: options.partitions ?? 1 }, (_, i) => i);
+      scene.topicId = await scene.createTopic(TOPIC, options.topic, scene.#partitions.length);
+      await scene.configure({ 'share.auto.offset.reset': 'earliest', ...options.group });
+      await scene.initialize(1, -1);
+      await play(scene);
+    };
+    await scene.world.time.finish(playing(), 3_600_000);
+  }
+
+  get nowMs(): number {
+    return this.world.time.monotonic();
+  }
+
+  async createTopic(name: string, configs: Configs = {}, numPartitions = 1): Promise<string> {
+    const entries = Object.entries(configs).map(([key, value]) => ({ name: key, value }));
+    const topics = [{ name, numPartitions, replicationFactor: 1, configs: entries }];
+    const created = (await (await this.client.any()).send(api.createTopics, { topics })).topics[0]!;
+    throwIfFailed(created, name);
+    return created.topicId;
+  }
+
+  async configure(configs: Configs): Promise<void> {
+    const changes = Object.entries(configs).map(([name, value]) => ({
+      name,
+      value,
+      configOperation: ConfigOperation.SET,
+    }));
+    await alterConfigs(this.client, { type: ConfigResourceType.GROUP, name: GROUP }, changes);
+  }
+
+  /** As the group coordinator does for a new group, and when an administrator alters its offsets. */
+  async initialize(stateEpoch: number, startOffset: number): Promise<void> {
+    const link = await this.client.any();
+    await link.send(api.findCoordinator, { keyType: 2, coordinatorKeys: [`${GROUP}:${this.topicId}:0`] });
+    const partitions = this.#partitions.map((partition) => ({ partition, stateEpoch, startOffset }));
+    const { results } = await link.send(INITIALIZE_STATE, {
+      groupId: GROUP,
+      topics: [{ topicId: this.topicId, partitions }],
+    });
+    for (const each of results[0]!.partitions) throwIfFailed(each, 'InitializeShareGroupState');
+  }
+
+  /** The stored start offset of partition 0 plus the records after it that are done with. */
+  async completed(): Promise<number> {
+    const topics = [{ topicId: this.topicId, partitions: [{ partition: 0, leaderEpoch: 0 }] }];
+    const { results } = await (await this.client.any()).send(READ_SUMMARY, { groupId: GROUP, topics });
+    const { startOffset, deliveryCompleteCount } = results[0]!.partitions[0]!;
+    return startOffset + deliveryCompleteCount;
+  }
+
+  /** With a connection of its own. */
+  async member(memberId = `member-${++this.#members}`): Promise<RawShareMember> {
+    const client = this.world.newClient({ 'request.timeout.ms': '600000' });
+    return new RawShareMember(
+      await client.retrying(() => client.any()),
+      GROUP,
+      memberId,
+      this.topicId,
+      this.#partitions,
+    );
+  }
+
+  /** Appends a batch of each size to partition 0. */
+  async produce(...sizes: number[]): Promise<void> {
+    for (const size of sizes) await this.send(Array.from({ length: size }, () => ({ value: 'job' })));
+  }
+
+  async send(messages: readonly Message[]): Promise<void> {
+    const placed = messages.map((each) => ({ partition: 0, ...each }));
+    for (const { error } of await new Producer(this.client, { acks: -1 }).send(TOPIC, placed)) if (error) throw error;
+  }
+
+  async read(topic: string, partition = 0) {
+    const [found] = await new Fetcher(this.client).fetch({ partitions: [{ topic, partition, offset: 0 }] });
+    return found?.messages ?? [];
+  }
+
+  /** Kills the broker's process, and starts it again. */
+  async crash(): Promise<void> {
+    this.world.machine.kill();
+    this.world.start(this.world.machine);
+    await this.world.sleep(1000);
+  }
+}

@@ -1,0 +1,392 @@
+/** ShareFetch and ShareAcknowledge on one broker, in virtual time. Expected values are those of KIP-932 and Apache Kafka. */
+import { assert, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
+import { ClusterPersister } from '../../../src/broker/coordinator/share/cluster-persister.ts';
+import { shareMetrics } from '../../../src/broker/node/metrics/share-metrics.ts';
+import { SharePartitions } from '../../../src/broker/share/share-partitions.ts';
+import { TransactionalProducer } from '../../simulation/transactions/transactional-producer.ts';
+import * as api from '../../support/apis.ts';
+import { ACCEPT, deliveredBy, GAP, partitionsOf, REJECT, RELEASE, RENEW } from '../../support/share-member.ts';
+import { LOCK_MS, Scene, TOPIC } from './scene.ts';
+
+const STRICT = { shareAcquireMode: 1 };
+const LONG = { maxWaitMs: 300_000 };
+/** A few trips over the simulated network. */
+const AT_ONCE_MS = 15;
+
+describe('acquiring', () => {
+  it('gives each record to one member, in whole batches unless the limit is strict', () =>
+    Scene.of({}, async (scene) => {
+      await scene.produce(4, 4, 4, 4, 4);
+      const [a, b] = [await scene.member(), await scene.member()];
+      expect(await a.take({ maxRecords: 5 })).toBe('0-7#1');
+      const answer = await b.fetch({ maxRecords: 2, ...STRICT });
+      expect(answer.acquisitionLockTimeoutMs).toBe(LOCK_MS);
+      expect(deliveredBy(answer).map(({ offset, value }) => [offset, value])).toEqual([
+        [8, 'job'],
+        [9, 'job'],
+      ]);
+      expect(await a.take({ batchSize: 4 })).toBe('10-11#1 12-15#1 16-19#1');
+      expect(await b.take()).toBe('');
+    }));
+
+  it('stops at share.partition.max.record.locks until the oldest record is done with', () =>
+    Scene.of({ group: { 'share.partition.max.record.locks': '100' } }, async (scene) => {
+      await scene.produce(50, 50, 50, 50);
+      const [a, b] = [await scene.member(), await scene.member()];
+      expect(await a.take()).toBe('0-99#1');
+      expect(await a.take({}, { 0: [[1, 99, ACCEPT]] })).toBe('');
+      const waiting = b.take(LONG);
+      await scene.world.sleep(100);
+      await a.say([0, 0, ACCEPT]);
+      expect(await waiting).toBe('100-199#1');
+    }));
+
+  it('serves partitions in turn', () =>
+    Scene.of({ partitions: 2 }, async (scene) => {
+      const a = await scene.member();
+      await a.fetch();
+      for (const partition of [0, 0, 1, 1]) await scene.send([{ partition, value: 'job' }]);
+      const next = async () => deliveredBy(await a.fetch({ maxRecords: 1 })).map(({ partition }) => partition);
+      expect([await next(), await next(), await next(), await next()].flat()).toEqual([1, 0, 1, 0]);
+    }));
+
+  it('waits for MinBytes, and takes what there is when the time is over', () =>
+    Scene.of({}, async (scene) => {
+      const a = await scene.member();
+      await scene.produce(1);
+      const startedMs = scene.nowMs;
+      expect(await a.take({ minBytes: 1000, maxWaitMs: 2000 })).toBe('0-0#1');
+      expect(scene.nowMs - startedMs).toBeGreaterThanOrEqual(2000);
+      const waiting = a.take({ minBytes: 1000, ...LONG });
+      await scene.produce(1, 1, 200);
+      expect(await waiting).toBe('1-202#1');
+    }));
+
+  it.each([
+    ['latest', '3-3#1'],
+    ['earliest', '0-3#1'],
+    ['by_duration:PT1M30S', '2-3#1'],
+  ])('begins by share.auto.offset.reset=%s, also if the broker dies before a delivery', (reset, expected) =>
+    Scene.of({ group: { 'share.auto.offset.reset': reset } }, async (scene) => {
+      const nowMs = scene.world.time.now();
+      for (const ageMs of [200_000, 100_000, 80_000])
+        await scene.send([{ value: 'job', timestamp: Math.round(nowMs - ageMs) }]);
+      await (await scene.member()).fetch();
+      await scene.crash();
+      await scene.produce(1);
+      expect(await (await scene.member()).take(LONG)).toBe(expected);
+    }),
+  );
+
+  it('skips what retention has deleted, whatever its state', () =>
+    Scene.of({}, async (scene) => {
+      await scene.produce(3, 3, 3);
+      const a = await scene.member();
+      await a.take({ maxRecords: 6 });
+      await a.say([0, 1, RELEASE], [4, 4, RELEASE]);
+      const topics = [{ name: TOPIC, partitions: [{ partitionIndex: 0, offset: 4 }] }];
+      await a.link.send(api.deleteRecords, { topics, timeoutMs: 1000 });
+      expect(await a.take()).toBe('4-4#2 6-8#1');
+      expect(await a.say([2, 8, ACCEPT])).toBe('NONE');
+      expect(await scene.completed()).toBe(9);
+    }));
+
+  it('passes the gaps of a compacted log', () =>
+    Scene.of(
+      { topic: { 'cleanup.policy': 'compact', 'segment.ms': '1000', 'min.cleanable.dirty.ratio': '0' } },
+      async (scene) => {
+        const a = await scene.member();
+        for (const key of ['a', 'b', 'a', 'a']) await scene.send([{ key, value: key }]);
+        await a.take({ maxRecords: 2 });
+        await a.say([0, 1, RELEASE]);
+        await scene.world.sleep(2000);
+        await scene.send([{ key: 'c', value: 'c' }]);
+        await scene.world.sleep(40_000);
+        // A read ends with its segment.
+        expect([await a.take(), await a.take()]).toEqual(['1-1#2 3-3#1', '4-4#1']);
+        await a.say([1, 1, ACCEPT], [3, 4, ACCEPT]);
+        expect(await scene.completed()).toBe(5);
+      },
+    ));
+
+  it('with read_committed, waits for open transactions and skips aborted ones', () =>
+    Scene.of({ group: { 'share.isolation.level': 'read_committed' } }, async (scene) => {
+      const options = {
+        transactionalId: 't',
+        transactionVersion: 2,
+        transactionTimeoutMs: 60_000,
+        patienceMs: 10_000,
+      } as const;
+      const producer = new TransactionalProducer(scene.client, options);
+      await producer.init();
+      await producer.send({ topic: TOPIC, partition: 0 }, ['aborted', 'aborted']);
+      await scene.produce(1);
+      const a = await scene.member();
+      expect(await a.take()).toBe('');
+      await producer.abort();
+      await producer.send({ topic: TOPIC, partition: 0 }, ['committed']);
+      await producer.commit();
+      await scene.world.sleep(100);
+      const values = deliveredBy(await a.fetch()).map(({ offset, value }) => [offset, value]);
+      expect(values).toEqual([
+        [2, 'job'],
+        [3, undefined],
+        [4, 'committed'],
+        [5, undefined],
+      ]);
+      await a.say([2, 5, ACCEPT, GAP, ACCEPT, GAP]);
+      expect(await scene.completed()).toBe(6);
+    }));
+});
+
+describe('a waiting member is woken at once', () => {
+  it('by an append, a release, a closed connection and an expired lock', () =>
+    Scene.of({ group: { 'share.delivery.count.limit': '10' } }, async (scene) => {
+      const [a, b, c] = [await scene.member(), await scene.member(), await scene.member()];
+      const woken = async (waiting: Promise<string>, event: () => unknown) => {
+        await scene.world.sleep(1000);
+        const startedMs = scene.nowMs;
+        await event();
+        const ranges = await waiting;
+        return scene.nowMs - startedMs < AT_ONCE_MS ? ranges : 'late';
+      };
+      await scene.produce(1);
+      await a.take();
+      await a.say([0, 0, ACCEPT]);
+      expect(await woken(a.take(LONG), () => scene.produce(1))).toBe('1-1#1');
+      expect(await woken(b.take(LONG), () => a.say([1, 1, RELEASE]))).toBe('1-1#2');
+      expect(await woken(c.take(LONG), () => b.link.close())).toBe('1-1#3');
+      const lockedMs = scene.nowMs;
+      expect(await a.take(LONG)).toBe('1-1#4');
+      expect(Math.abs(scene.nowMs - lockedMs - LOCK_MS)).toBeLessThan(5);
+      expect(await c.say([1, 1, ACCEPT])).toBe('INVALID_RECORD_STATE');
+    }));
+
+  it('by its own next request, whose answer would wait behind it', () =>
+    Scene.of({}, async (scene) => {
+      await scene.produce(1);
+      const a = await scene.member();
+      await a.take();
+      const startedMs = scene.nowMs;
+      expect(await Promise.all([a.take(LONG), a.say([0, 0, ACCEPT])])).toEqual(['', 'NONE']);
+      expect(scene.nowMs - startedMs).toBeLessThan(AT_ONCE_MS);
+    }));
+});
+
+describe('acknowledging', () => {
+  it('is stored before the answer, with the counts of released records', () =>
+    Scene.of({}, async (scene) => {
+      await scene.produce(6);
+      const a = await scene.member();
+      await a.take();
+      expect(await a.say([1, 4, ACCEPT, RELEASE, REJECT, GAP])).toBe('NONE');
+      await scene.crash();
+      expect(await (await scene.member()).take(LONG)).toBe('0-0#1 2-2#2 5-5#1');
+    }));
+
+  it('takes all of a partition or nothing', () =>
+    Scene.of({}, async (scene) => {
+      await scene.produce(2, 2);
+      const [a, b] = [await scene.member(), await scene.member()];
+      await a.take({ maxRecords: 2 });
+      await b.take();
+      expect(await a.say([0, 2, ACCEPT])).toBe('INVALID_RECORD_STATE');
+      expect(await a.say([0, 1, ACCEPT], [4, 4, ACCEPT])).toBe('INVALID_REQUEST');
+      expect(await a.say([0, 1, RELEASE])).toBe('NONE');
+      expect(await a.take()).toBe('0-1#2');
+    }));
+
+  it('leaves the records with their member if the write fails, unless their lock has expired meanwhile', () =>
+    Scene.of({}, async (scene) => {
+      await scene.produce(2);
+      const [a, b] = [await scene.member(), await scene.member()];
+      await a.take();
+      const write = vi.spyOn(ClusterPersister.prototype, 'write');
+      onTestFinished(() => write.mockRestore());
+      const failAfter = (ms: number) =>
+        write.mockImplementationOnce(async () => {
+          await scene.world.sleep(ms);
+          throw new KafkaError('COORDINATOR_NOT_AVAILABLE', 'planted');
+        });
+      failAfter(10);
+      expect(await a.say([0, 1, ACCEPT])).toBe('COORDINATOR_NOT_AVAILABLE');
+      expect(await a.say([0, 0, ACCEPT])).toBe('NONE');
+      failAfter(LOCK_MS + 5000);
+      const failing = a.say([1, 1, ACCEPT]);
+      expect(await b.take({ maxWaitMs: LOCK_MS + 1000 })).toBe('');
+      expect([await b.take(LONG), await failing]).toEqual(['1-1#2', 'COORDINATOR_NOT_AVAILABLE']);
+    }));
+
+  it('refuses malformed batches', () =>
+    Scene.of({}, async (scene) => {
+      await scene.produce(5);
+      const a = await scene.member();
+      await a.take();
+      expect(await a.say([1, 0, ACCEPT])).toBe('INVALID_REQUEST');
+      expect(await a.say([0, 1])).toBe('INVALID_REQUEST');
+      expect(await a.say([0, 2, ACCEPT, ACCEPT])).toBe('INVALID_REQUEST');
+      expect(await a.say([0, 0, 5])).toBe('INVALID_REQUEST');
+      expect(await a.say([2, 3, ACCEPT], [0, 1, ACCEPT])).toBe('INVALID_REQUEST');
+      expect(await a.say([0, 1, ACCEPT], [1, 2, ACCEPT])).toBe('INVALID_RECORD_STATE');
+      expect(await a.say([0, 2 ** 53 - 1, ACCEPT])).toBe('INVALID_REQUEST');
+      const { responses } = await a.acknowledge({ 0: [[0, 0, RENEW]] }, { isRenewAck: false });
+      expect(responses[0]!.partitions[0]!.errorCode).toBe(ErrorCode.INVALID_REQUEST);
+    }));
+
+  it('renews only the named locks, unless the group forbids it', () =>
+    Scene.of({}, async (scene) => {
+      await scene.produce(2);
+      const [a, b] = [await scene.member(), await scene.member()];
+      await a.take();
+      await scene.world.sleep(LOCK_MS - 1000);
+      expect(await a.say([1, 1, RENEW])).toBe('NONE');
+      expect(await b.take(LONG)).toBe('0-0#2');
+      await scene.configure({ 'share.renew.acknowledge.enable': 'false' });
+      expect(await a.say([1, 1, RENEW])).toBe('INVALID_RECORD_STATE');
+      expect(await a.say([1, 1, ACCEPT])).toBe('NONE');
+    }));
+
+  it('delivers failing records in halving portions, alone at last, and then never again', () =>
+    Scene.of({ group: { 'share.delivery.count.limit': '6' } }, async (scene) => {
+      await scene.produce(8);
+      const a = await scene.member();
+      const deliveries: string[] = [];
+      for (let ranges = await a.take(); ranges !== ''; ranges = await a.take()) {
+        deliveries.push(ranges);
+        const [first, last] = ranges.split(/[-#]/).map(Number);
+        await a.say([first!, last!, first === 0 ? RELEASE : ACCEPT]);
+      }
+      expect(deliveries.join(' ')).toBe('0-7#1 0-7#2 0-7#3 0-3#4 0-1#5 0-0#6 1-1#6 2-3#5 4-7#4');
+      expect(await scene.completed()).toBe(8);
+    }));
+
+  it('is fenced when the offsets were altered, and the next fetch begins at the new offset', () =>
+    Scene.of({}, async (scene) => {
+      await scene.produce(2, 2);
+      const a = await scene.member();
+      await a.take();
+      await scene.initialize(2, 3);
+      expect(await a.say([0, 3, ACCEPT])).toBe('NOT_LEADER_OR_FOLLOWER');
+      expect(await a.take()).toBe('3-3#1');
+    }));
+});
+
+describe('the delay before a redelivery', () => {
+  const backoff = { 'share.release.backoff.ms': '1000', 'share.release.backoff.max.ms': '3000' };
+
+  it.each([
+    [
+      'fixed',
+      [
+        [1000, 1000],
+        [1000, 1000],
+        [1000, 1000],
+      ],
+    ],
+    [
+      'exponential',
+      [
+        [800, 1200],
+        [1600, 2400],
+        [2400, 3000],
+      ],
+    ],
+  ])('is %s, and later records pass', (mode, expected) =>
+    Scene.of({ group: { ...backoff, 'share.release.backoff.mode': mode } }, async (scene) => {
+      await scene.produce(1);
+      const a = await scene.member();
+      await a.take();
+      for (const [round, [leastMs, mostMs]] of expected.entries()) {
+        await scene.produce(1);
+        const startedMs = scene.nowMs;
+        expect(await a.take({}, { 0: [[0, 0, RELEASE]] })).toBe(`${round + 1}-${round + 1}#1`);
+        expect(await a.take(LONG)).toBe(`0-0#${round + 2}`);
+        expect(scene.nowMs - startedMs).toBeGreaterThanOrEqual(leastMs!);
+        expect(scene.nowMs - startedMs).toBeLessThan(mostMs! + AT_ONCE_MS);
+      }
+    }),
+  );
+
+  it('outlasts the last session, but not a change of the offsets', () =>
+    Scene.of(
+      { group: { 'share.release.backoff.mode': 'fixed', 'share.release.backoff.ms': '60000' } },
+      async (scene) => {
+        await scene.produce(1);
+        const a = await scene.member();
+        await a.take();
+        a.link.close();
+        await scene.world.sleep(100);
+        const b = await scene.member();
+        expect(await b.take({ maxWaitMs: 1000 })).toBe('');
+        await b.acknowledge({}, { shareSessionEpoch: -1 });
+        await scene.initialize(2, 0);
+        expect(await (await scene.member()).take()).toBe('0-0#1');
+      },
+    ));
+
+  it('is limited by the broker', () =>
+    Scene.of({}, async (scene) => {
+      const tooLong = scene.configure({ 'share.release.backoff.max.ms': '60001' });
+      await expect(tooLong).rejects.toThrow('share.release.backoff.max.ms must be less than or equal to 60000');
+    }));
+});
+
+it('needs READ on the group and on the topic', () =>
+  Scene.of(
+    {
+      broker: {
+        'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+        'allow.everyone.if.no.acl.found': 'true',
+      },
+    },
+    async (scene) => {
+      await scene.produce(2);
+      const a = await scene.member();
+      await a.take({ maxRecords: 1, ...STRICT });
+      const deny = (resourceType: number, resourceName: string) => {
+        const rule = { resourcePatternType: 3, principal: 'User:*', host: '*', operation: 3, permissionType: 2 };
+        return a.link.send(api.createAcls, { creations: [{ resourceType, resourceName, ...rule }] });
+      };
+      await deny(2, TOPIC);
+      const errorCode = ErrorCode.TOPIC_AUTHORIZATION_FAILED;
+      expect(partitionsOf(await a.fetch({}, { 0: [[0, 0, ACCEPT]] }))).toMatchObject([
+        { errorCode, acknowledgeErrorCode: errorCode, acquiredRecords: [] },
+      ]);
+      await deny(3, 'workers');
+      expect((await a.fetch()).errorCode).toBe(ErrorCode.GROUP_AUTHORIZATION_FAILED);
+      expect(await a.say([0, 0, ACCEPT])).toBe('GROUP_AUTHORIZATION_FAILED');
+    },
+  ));
+
+it('metrics tell what is in flight, and how deliveries ended', () =>
+  Scene.of({ group: { 'share.release.backoff.mode': 'fixed', 'share.release.backoff.ms': '60000' } }, async (scene) => {
+    // `Broker.metrics` loads modules, and virtual time would run on meanwhile.
+    const open = vi.spyOn(SharePartitions.prototype, 'open');
+    onTestFinished(() => open.mockRestore());
+    const metrics = () => {
+      const [shares] = open.mock.contexts;
+      assert(shares instanceof SharePartitions);
+      return shareMetrics({ shares, slices: scene.world.broker.scheduler.slices() });
+    };
+    await scene.produce(10);
+    const a = await scene.member();
+    await a.take();
+    await a.say([0, 1, ACCEPT], [2, 2, RELEASE], [3, 3, REJECT]);
+    await scene.world.sleep(LOCK_MS / 2);
+    await a.say([4, 7, RENEW]);
+    await scene.world.sleep(LOCK_MS / 2);
+    const families = await metrics();
+    const of = (end: string) =>
+      Array.from(families.find(({ name }) => name.endsWith(end))!.samples, ({ value }) => value);
+    expect(of('_recordacknowledgements_total')).toEqual([2, 1, 1, 4]);
+    expect(of('_inflightmessagecount')).toEqual([8]);
+    expect(of('_acquisitionlocktimeout_total')).toEqual([2]);
+    expect(of('_redeliverydelayedrecordcount')).toEqual([3]);
+    expect(of('_acquired_records')).toEqual([4]);
+    expect(of('_sharesessionscount')).toEqual([1]);
+    a.link.close();
+    await scene.world.sleep(61_000);
+    const later = await metrics();
+    expect([...later.find(({ name }) => name.endsWith('_inflightmessagecount'))!.samples]).toEqual([]);
+  }));

@@ -1,0 +1,131 @@
+/** Share sessions on one broker, in virtual time. */
+
+import { describe, expect, it } from 'vitest';
+import { ErrorCode } from '../../../protocol/errors.ts';
+import { ZERO_UUID } from '../../../protocol/wire/uuid-text.ts';
+import { ShareSessions } from '../../../src/broker/share/share-sessions.ts';
+import * as api from '../../support/apis.ts';
+import { ACCEPT, partitionsOf } from '../../support/share-member.ts';
+import { Scene, TOPIC } from './scene.ts';
+
+const LONG = { maxWaitMs: 300_000 };
+
+describe('sessions', () => {
+  it('check their epochs, and release their records when they are closed', () =>
+    Scene.of({}, async (scene) => {
+      await scene.produce(2);
+      const [a, b] = [await scene.member(), await scene.member()];
+      const errorOf = async (answer: Promise<{ errorCode: number }>) => (await answer).errorCode;
+      expect(await errorOf(a.fetch({ shareSessionEpoch: 1 }))).toBe(ErrorCode.SHARE_SESSION_NOT_FOUND);
+      expect(await errorOf(a.fetch({ shareSessionEpoch: 0 }, { 0: [[0, 0, ACCEPT]] }))).toBe(ErrorCode.INVALID_REQUEST);
+      expect(await errorOf(a.fetch({ shareSessionEpoch: 0, memberId: '' }))).toBe(ErrorCode.INVALID_REQUEST);
+      expect(await a.take()).toBe('0-1#1');
+      expect(await errorOf(a.fetch({ shareSessionEpoch: 2 }))).toBe(ErrorCode.INVALID_SHARE_SESSION_EPOCH);
+      expect(await errorOf(a.acknowledge({}, { shareSessionEpoch: 0 }))).toBe(ErrorCode.INVALID_SHARE_SESSION_EPOCH);
+      expect(await errorOf(a.fetch({ shareSessionEpoch: 1, isRenewAck: true }))).toBe(ErrorCode.INVALID_REQUEST);
+      expect(await a.take({ shareSessionEpoch: -1 }, { 0: [[0, 0, ACCEPT]] })).toBe('');
+      expect(await errorOf(a.fetch())).toBe(ErrorCode.SHARE_SESSION_NOT_FOUND);
+      expect(await b.take()).toBe('1-1#2');
+    }));
+
+  it('keep the locks of a member that opens another one, also when the earlier connection closes', () =>
+    Scene.of({}, async (scene) => {
+      await scene.produce(1);
+      const [earlier, later] = [await scene.member('a'), await scene.member('a')];
+      await earlier.take();
+      await later.take();
+      earlier.link.close();
+      expect(await (await scene.member()).take({ maxWaitMs: 100 })).toBe('');
+      expect(await later.say([0, 0, ACCEPT])).toBe('NONE');
+    }));
+
+  it('do not hide altered offsets from new members, although a silent member still has one', () =>
+    Scene.of({}, async (scene) => {
+      await scene.produce(2);
+      const silent = await scene.member();
+      await silent.take();
+      await silent.say([0, 1, ACCEPT]);
+      await scene.initialize(2, 1);
+      expect(await (await scene.member()).take()).toBe('1-1#1');
+    }));
+
+  it('tell only of partitions that are new, have records or have errors, and forget partitions', () =>
+    Scene.of({ partitions: 2 }, async (scene) => {
+      const a = await scene.member();
+      const told = async (fields = {}) =>
+        partitionsOf(await a.fetch(fields)).map(({ partitionIndex, errorCode }) => [partitionIndex, errorCode]);
+      expect(await told()).toEqual([
+        [0, 0],
+        [1, 0],
+      ]);
+      expect(await told()).toEqual([]);
+      await scene.produce(1);
+      const topics = [
+        { topicId: scene.topicId, partitions: [{ partitionIndex: 7 }] },
+        { topicId: ZERO_UUID, partitions: [{ partitionIndex: 8 }] },
+      ];
+      expect(await told({ topics, forgottenTopicsData: [{ topicId: scene.topicId, partitions: [0] }] })).toEqual([
+        [7, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION],
+        [8, ErrorCode.UNKNOWN_TOPIC_ID],
+      ]);
+    }));
+
+  it('are limited, and the refusal comes after the full wait', () =>
+    Scene.of({ broker: { 'group.share.max.share.sessions': '1' } }, async (scene) => {
+      const [a, b] = [await scene.member(), await scene.member()];
+      await a.fetch();
+      const startedMs = scene.nowMs;
+      const refused = await b.fetch({ shareSessionEpoch: 0, maxWaitMs: 500 });
+      expect(refused.errorCode).toBe(ErrorCode.SHARE_SESSION_LIMIT_REACHED);
+      expect(scene.nowMs - startedMs).toBeGreaterThanOrEqual(500);
+      await a.acknowledge({}, { shareSessionEpoch: -1 });
+      expect((await b.fetch()).errorCode).toBe(ErrorCode.NONE);
+    }));
+
+  it('of one connection cannot take all slots', () =>
+    Scene.of({ broker: { 'group.share.max.share.sessions': '10' } }, async (scene) => {
+      const member = await scene.member();
+      const errors = [];
+      for (let i = 0; i < 10; i++)
+        errors.push((await member.fetch({ memberId: `m${i}`, shareSessionEpoch: 0 })).errorCode);
+      expect(errors.indexOf(ErrorCode.SHARE_SESSION_LIMIT_REACHED)).toBe(8);
+    }));
+
+  it('of one client leave slots and partitions to others', () => {
+    const sessions = new ShareSessions({ maxSessions: 100, onOpen: () => {}, onEnd: () => {} });
+    const partitions = Array.from({ length: 20_000 }, (_, partition) => ({ topicId: 't', partition }));
+    const open = (client: string, memberId: string, added = partitions): void =>
+      sessions.update(
+        sessions.open({ groupId: 'g', memberId }, client, () => () => {}),
+        added,
+        [],
+      );
+    for (const added of [partitions, []]) {
+      expect(() => {
+        for (let i = 0; i < 100; i++) open('mallory', `${added.length}-${i}`, added);
+      }).toThrow(expect.objectContaining({ error: 'SHARE_SESSION_LIMIT_REACHED' }));
+    }
+    expect([sessions.size, sessions.partitions]).toEqual([80, 400_000]);
+    open('alice', 'a');
+  });
+
+  it('cannot grow without limit', () =>
+    Scene.of({}, async (scene) => {
+      const a = await scene.member();
+      const naming = async (from: number) => {
+        const partitions = Array.from({ length: 15_000 }, (_, i) => ({ partitionIndex: from + i }));
+        const fields = { isRenewAck: true, maxBytes: 0, minBytes: 0, maxRecords: 0 };
+        return (await a.fetch({ ...fields, topics: [{ topicId: ZERO_UUID, partitions }] })).errorCode;
+      };
+      expect([await naming(0), await naming(15_000)]).toEqual([ErrorCode.NONE, ErrorCode.SHARE_SESSION_LIMIT_REACHED]);
+      expect((await a.fetch()).errorCode).toBe(ErrorCode.SHARE_SESSION_NOT_FOUND);
+    }));
+
+  it('learn at once that their topic was deleted', () =>
+    Scene.of({}, async (scene) => {
+      const waiting = (await scene.member()).fetch(LONG);
+      await scene.world.sleep(100);
+      await (await scene.client.any()).send(api.deleteTopics, { topics: [{ name: TOPIC }], timeoutMs: 1000 });
+      expect(partitionsOf(await waiting)).toMatchObject([{ errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION }]);
+    }));
+});

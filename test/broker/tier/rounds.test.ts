@@ -1,0 +1,18 @@
+import { expect, test } from 'vitest';
+import { loadBrokerConfig } from '../../../src/broker/config/load-broker-config.ts';
+import { Rounds } from '../../../src/broker/tier/rounds.ts';
+import { seededRandom } from '../../../src/common/platform/random.ts';
+import { VirtualTime } from '../../../src/common/platform/simulation/virtual-time.ts';
+
+test('a round that finds more work is followed at once, also after a failure, but a failed one waits', async () => {
+  const clock = new VirtualTime();
+  const { config } = loadBrokerConfig({ set: ['remote.log.manager.task.retry.jitter=0'] });
+  const startsMs: number[] = [];
+  const rounds: Rounds = new Rounds({ clock, random: seededRandom(1), config: () => config }, async () => {
+    if (startsMs.push(clock.monotonic()) <= 2) rounds.wake();
+    if (startsMs.length === 1) throw new Error('the store is down');
+  });
+  rounds.wake();
+  await clock.advance(31_000);
+  expect(startsMs).toEqual([0, 500, 500, 30_500]);
+});

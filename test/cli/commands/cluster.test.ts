@@ -1,0 +1,200 @@
+import { afterAll, expect, test } from 'vitest';
+import { logDirFindings } from '../../../src/admin/health/log-dir-health.ts';
+import { partitionFindings } from '../../../src/admin/health/partition-health.ts';
+import { type QuorumReplica, quorumFindings } from '../../../src/admin/health/quorum-health.ts';
+import { startCluster } from '../../../src/index.ts';
+import { POLL_TIMEOUT_MS } from '../../support/timeouts.ts';
+import { cli } from './support.ts';
+
+const cluster = await startCluster({ topics: { orders: 3 } });
+afterAll(() => cluster.close());
+
+const portOf = (address: string) => Number(address.split(':')[1]);
+
+test('the nodes with their roles and shares, before and after one of them dies', async () => {
+  // On a busy machine, another controller may take over at any time.
+  const [asked, other] = cluster.brokers;
+  const port = portOf(asked!.address);
+  await cluster.waitFor(async () => {
+    const { nodeId: controllerId } = await cluster.activeController();
+    const before = JSON.parse((await cli(port, ['cluster', '--json'])).stdout);
+    expect(before).toMatchObject({ controllerId });
+    expect(before.nodes).toEqual(
+      cluster.brokers.map(({ nodeId, address }) => ({
+        ...{ node: nodeId, roles: 'broker,controller', address, rack: null, leads: 1, replicas: 3 },
+        state: nodeId === controllerId ? 'active controller' : 'up',
+      })),
+    );
+    expect(before.findings.map(({ status }: { status: string }) => status)).toEqual(['ok', 'ok']);
+  }, POLL_TIMEOUT_MS);
+
+  await cluster.kill(other!);
+  await cluster.leaderOf('orders', 0);
+  await cluster.waitFor(async () => {
+    const { stdout } = await cli(port, ['cluster']);
+    expect(stdout).toMatch(new RegExp(`^ +${other!.nodeId} +broker,controller +- +- +down +0 +3$`, 'm'));
+    expect(stdout).toContain(`! 1 of 3 controllers do not follow the active one: ${other!.nodeId}`);
+    expect(stdout).toContain(
+      `! broker ${other!.nodeId} is down, and has 3 replicas: orders-0, orders-1, orders-2\n  → Start it.`,
+    );
+  }, POLL_TIMEOUT_MS);
+});
+
+/** As in a Metadata response. */
+const partition = (leaderId: number, replicaNodes: number[], isrNodes: number[]) => ({
+  ...{ errorCode: 0, partitionIndex: 0, leaderId, leaderEpoch: 1, replicaNodes, isrNodes },
+  offlineReplicas: [] as number[],
+});
+const topic = (name: string, ...partitions: ReturnType<typeof partition>[]) => ({
+  ...{ errorCode: 0, name, topicId: '', isInternal: false, topicAuthorizedOperations: 0 },
+  partitions: partitions.map((each, partitionIndex) => ({ ...each, partitionIndex })),
+});
+
+const NONE: ReadonlyMap<string, string> = new Map();
+const brokers = (live: number[], down: number[] = []) => ({
+  live: new Set(live),
+  registered: new Set([...live, ...down]),
+});
+
+test('a partition without a leader is a problem, and the last broker in sync brings it back', () => {
+  const topics = [topic('orders', partition(-1, [1, 2], [2]), partition(1, [1, 2], [1]))];
+  expect(partitionFindings(topics, NONE, brokers([1]))).toMatchObject([
+    {
+      status: 'problem',
+      text: '1 partition without a leader: orders-0',
+      advice: expect.stringMatching(/^Start broker 2,/),
+    },
+    { status: 'warning', text: expect.stringContaining('broker 1 is behind with 1 replica: orders-0') },
+    { status: 'warning', text: expect.stringContaining('broker 2 is down, and has 2 replicas') },
+    { status: 'warning', text: expect.stringContaining('another broker would stop 1 topic: orders') },
+  ]);
+});
+
+test('a partition below min.insync.replicas is a problem', () => {
+  const minIsrs = new Map([['orders', '2']]);
+  expect(
+    partitionFindings([topic('orders', partition(1, [1, 2, 3], [1]))], minIsrs, brokers([1], [2, 3])),
+  ).toMatchObject([
+    { status: 'problem', text: expect.stringMatching(/^1 partition refuses acks=all.*: orders-0$/) },
+    { text: expect.stringContaining('broker 2 is down') },
+    { text: expect.stringContaining('broker 3 is down') },
+    { topics: ['orders'] },
+  ]);
+});
+
+test('a failed disk is no replica that catches up, and a broker that is down is named without any replicas', () => {
+  const failed = { ...partition(1, [1, 2, 3], [1, 3]), offlineReplicas: [2] };
+  expect(partitionFindings([topic('orders', failed)], NONE, brokers([1, 2, 3], [4]))).toMatchObject([
+    { status: 'problem', text: expect.stringContaining('broker 2 has lost a log directory') },
+    { status: 'warning', text: 'broker 4 is down' },
+  ]);
+});
+
+test('every topic that the loss of one broker would stop is named, with what prevents it', () => {
+  const one = partition(1, [1], [1]);
+  const three = partition(1, [1, 2, 3], [1, 2, 3]);
+  const single = Array.from({ length: 120 }, (_, at) => `single${at}`);
+  const topics = [...single.map((name) => topic(name, one)), topic('safe', three), topic('strict', three)];
+  const minIsrs = new Map([
+    ['safe', '2'],
+    ['strict', '3'],
+  ]);
+  expect(partitionFindings(topics, minIsrs, brokers([1, 2, 3]))).toEqual([
+    { status: 'ok', text: 'all 122 partitions have a leader and all replicas in sync' },
+    {
+      status: 'warning',
+      text: expect.stringMatching(
+        /^the loss of one broker would stop 120 topics: single0, .*, single99, and 20 more, which --json names$/,
+      ),
+      advice: 'Give them more replicas: samsa topic alter single0 -r 3',
+      topics: single,
+    },
+    {
+      status: 'warning',
+      text: 'the loss of one broker would stop 1 topic: strict',
+      advice: expect.stringContaining('samsa config set topic strict min.insync.replicas=2'),
+      topics: ['strict'],
+    },
+  ]);
+  // Nothing can be done about a single broker.
+  expect(partitionFindings([topic('only', one)], NONE, brokers([1]))).toMatchObject([{ status: 'ok' }]);
+});
+
+test('topics whose min.insync.replicas a single broker cannot fulfil are named, internal ones, too', () => {
+  const transactions = { ...topic('__transaction_state', partition(1, [1], [1])), isInternal: true };
+  const minIsrs = new Map([['__transaction_state', '2']]);
+  expect(partitionFindings([transactions], minIsrs, brokers([1]))).toMatchObject([
+    { status: 'ok' },
+    {
+      status: 'warning',
+      text: 'fewer replicas than min.insync.replicas have 1 topic: __transaction_state',
+      advice: expect.stringContaining('samsa config set topic __transaction_state min.insync.replicas=1'),
+    },
+  ]);
+});
+
+const NOW_MS = 100_000;
+const voter = (nodeId: number, lastFetchMs = NOW_MS, directoryId = `directory-${nodeId}`): QuorumReplica => ({
+  ...{ nodeId, directoryId, lastFetchMs, lastCaughtUpMs: lastFetchMs },
+});
+const quorum = (voters: readonly QuorumReplica[], more: Partial<Parameters<typeof quorumFindings>[0]> = {}) =>
+  quorumFindings({
+    leaderId: 1,
+    voters,
+    voteless: [],
+    hanging: [],
+    down: new Set(),
+    nodeCount: voters.length,
+    ...more,
+  });
+
+test('a log dir that is offline or nearly full is a problem, with what to do', () => {
+  const dir = (broker: number, usableBytes: number, isOffline = false) => ({
+    ...{ broker, usableBytes, isOffline, path: '/data', totalBytes: 10 ** 12 },
+  });
+  expect(logDirFindings([dir(1, 10 ** 11), dir(2, 10 ** 6), dir(3, -1, true), dir(4, -1)])).toMatchObject([
+    {
+      status: 'problem',
+      text: expect.stringMatching(/broker 2 is nearly full/),
+      advice: expect.stringMatching(/^Delete topics/),
+    },
+    { status: 'problem', text: 'log dir /data of broker 3 is offline' },
+  ]);
+});
+
+test('a controller that no longer follows the active one is reported', () => {
+  expect(quorum([voter(1), voter(2, 99_000), voter(3, 99_500)])).toMatchObject([{ status: 'ok' }]);
+  expect(quorum([voter(1), voter(2, 99_000), voter(3, 80_000)])).toMatchObject([
+    { status: 'warning', text: '1 of 3 controllers do not follow the active one: 3' },
+  ]);
+  expect(quorum([voter(1), voter(2)])).toMatchObject([{ status: 'warning' }]);
+});
+
+test('a controller with a new directory has no vote, however well it follows', () => {
+  const voteless = [voter(3, NOW_MS, 'new')];
+  expect(quorum([voter(1), voter(2), voter(3, 99_000)], { voteless })).toMatchObject([
+    {
+      status: 'warning',
+      text: expect.stringContaining('controller 3 has lost its vote'),
+      advice: expect.stringMatching(/samsa cluster controllers add 3\..* If another one stops, no topic/),
+    },
+  ]);
+  // The earlier directory stays an observer for some minutes after it was replaced.
+  expect(quorum([voter(1), voter(2), voter(3)], { voteless: [voter(3, 99_000, 'old')] })).toMatchObject([
+    { status: 'ok' },
+  ]);
+});
+
+test('controllers without a vote, and a cluster that depends on one controller, are named', () => {
+  expect(quorum([voter(1)], { voteless: [voter(2)], nodeCount: 3 })).toMatchObject([
+    { text: 'node 2 is a controller without a vote' },
+    { text: 'the cluster has one controller' },
+  ]);
+  expect(quorum([voter(1)], { nodeCount: 2 })).toMatchObject([{ status: 'ok' }]);
+});
+
+test('a broker that hangs is named before its session ends', () => {
+  expect(quorum([voter(1), voter(2), voter(3)], { hanging: [4] })).toMatchObject([
+    { status: 'warning', text: 'broker 4 does not follow the active controller' },
+  ]);
+});

@@ -1,0 +1,63 @@
+/** What other clients have chosen must not control the terminal of an administrator. */
+import { Writable } from 'node:stream';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { Output } from '../../../src/cli/commands/output.ts';
+import { LineWriter } from '../../../src/cli/dump-log/line-writer.ts';
+import { startBroker } from '../../../src/index.ts';
+import { cli } from './support.ts';
+
+/** Sets the clipboard, clears the screen with a C1 control, and overwrites the line. */
+const HOSTILE = 'a\x1b]52;c;eA==\x07\x9b2J\rb';
+const ESCAPED = String.raw`a\u001b]52;c;eA==\u0007\u009b2J\u000db`;
+
+function stream(isTTY: boolean) {
+  const chunks: Buffer[] = [];
+  const writable = new Writable({
+    write(chunk: Buffer, _encoding, done) {
+      chunks.push(chunk);
+      done();
+    },
+  });
+  return Object.assign(writable, { isTTY, hasColors: () => isTTY, text: () => Buffer.concat(chunks).toString() });
+}
+
+test('group IDs are escaped in tables, lines, JSON and errors', async () => {
+  const broker = await startBroker({ topics: { t: 1 } });
+  onTestFinished(() => broker.close());
+  await broker.produce('t', { value: 'v' });
+  const samsa = (...args: string[]) => cli(broker.port, args);
+  expect((await samsa('group', 'describe', HOSTILE)).stderr).toContain(ESCAPED);
+  await samsa('consume', 't', '-G', HOSTILE, '-o', 'earliest', '-c', '1');
+  expect((await samsa('group', 'list')).stdout).toContain(ESCAPED);
+  expect((await samsa('group', 'describe', HOSTILE)).stdout).toContain(ESCAPED);
+  const { stdout } = await samsa('group', 'list', '--json');
+  expect([stdout.includes('\x9b'), JSON.parse(stdout)]).toMatchObject([false, [{ group: HOSTILE }]]);
+});
+
+test('a name cannot forge a row, and columns stay aligned', () => {
+  const pipe = stream(false);
+  new Output(pipe, false).table([{ group: 'a\nb', state: 'Empty' }], ['group', 'state']);
+  expect(pipe.text()).toBe('GROUP     STATE\na\\u000ab  Empty\n');
+});
+
+test("only Samsa's own colours reach a terminal", () => {
+  // `styleText` of newer versions of Node looks at the real standard output.
+  vi.stubEnv('FORCE_COLOR', '1');
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const terminal = stream(true);
+  const output = new Output(terminal, false);
+  output.line(`${output.style('bold', '\x1b[8m')} \x1b[1m`);
+  expect(terminal.text()).toBe('\x1b[1m\\u001b[8m\x1b[22m \\u001b[1m\n');
+});
+
+test.each([
+  ['a terminal', true, ESCAPED],
+  ['a pipe', false, HOSTILE],
+])('records and dump-log on %s', async (_name, isTTY, shown) => {
+  const out = stream(isTTY);
+  await new Output(out, false).raw(Buffer.from(`${HOSTILE}\t\r\n`));
+  const lines = new LineWriter(out);
+  await lines.line(HOSTILE);
+  await lines.flush();
+  expect(out.text()).toBe(`${shown}\t\r\n${shown}\n`);
+});

@@ -1,0 +1,237 @@
+import { createServer, type Server } from 'node:net';
+import { join } from 'node:path';
+import { createServer as createTlsServer } from 'node:tls';
+import { generate } from 'selfsigned';
+import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { freePort } from '../../../compat-tests/support/ports.mjs';
+import type { Finding } from '../../../src/admin/health/finding.ts';
+import { loadBrokerConfig } from '../../../src/broker/config/load-broker-config.ts';
+import { Broker } from '../../../src/broker/node/broker.ts';
+import { diagnose } from '../../../src/cli/commands/diagnosis.ts';
+import { type Address, clientConfig } from '../../../src/client/client-config.ts';
+import { SystemClock } from '../../../src/common/platform/clock.ts';
+import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
+import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
+import { nodeNetwork } from '../../../src/common/platform/network/node-network.ts';
+import { systemRandom } from '../../../src/common/platform/random.ts';
+import { startTestBroker, WITH_CONTROLLER } from '../../support/test-broker.ts';
+import { cli } from './support.ts';
+
+const MIB = 1024 * 1024;
+
+async function listening(server: Server): Promise<number> {
+  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+  onTestFinished(() => void server.close());
+  const address = server.address();
+  if (address === null || typeof address === 'string') throw new Error('no port');
+  return address.port;
+}
+
+async function diagnosed(address: Address, lookup: (host: string) => Promise<string[]>): Promise<Finding[]> {
+  const findings: Finding[] = [];
+  const ports = { clock: new SystemClock(), random: systemRandom, network: { ...nodeNetwork, lookup } };
+  const config = clientConfig(new Map(), () => '');
+  for await (const finding of diagnose(address, config, ports)) findings.push(finding);
+  return findings;
+}
+
+/** The last finding of a diagnosis that ended with a problem. */
+async function problem(port: number, ...properties: string[]): Promise<{ text: string; advice: string }> {
+  const flags = properties.flatMap((property) => ['-X', property]);
+  const { stdout, code } = await cli(port, ['doctor', '--json', ...flags]);
+  expect(code).toBe(1);
+  const findings = JSON.parse(stdout);
+  const found = findings.filter(({ status }: { status: string }) => status === 'problem');
+  expect(found).toHaveLength(1);
+  return found[0];
+}
+
+describe('samsa doctor', () => {
+  test('a broker that is well has no problem', async () => {
+    const { port } = await startTestBroker();
+    const { stdout, code } = await cli(port, ['doctor', `localhost:${port}`]);
+    expect(code).toBe(0);
+    expect(stdout).toContain(`✓ broker 1 advertises 127.0.0.1:${port}, which answers`);
+    expect(stdout).not.toContain('✗');
+  });
+
+  test('a SASL listener: no credentials, wrong ones, right ones', async () => {
+    const { port } = await startTestBroker({
+      listeners: 'SASL_PLAINTEXT://127.0.0.1:0',
+      'sasl.enabled.mechanisms': 'PLAIN',
+      'listener.name.sasl_plaintext.plain.sasl.jaas.config':
+        'org.apache.kafka.common.security.plain.PlainLoginModule required user_alice="secret";',
+    });
+    expect((await problem(port)).advice).toMatch(/^A listener with SASL closes the connection here/);
+    const sasl = (mechanism: string, password: string) => [
+      'security.protocol=SASL_PLAINTEXT',
+      `sasl.mechanism=${mechanism}`,
+      `sasl.jaas.config=any.Module required username="alice" password="${password}";`,
+    ];
+    expect(await problem(port, ...sasl('PLAIN', 'wrong'))).toMatchObject({
+      text: 'SASL_AUTHENTICATION_FAILED: Authentication failed: Invalid username or password',
+      advice: 'Correct username and password in sasl.jaas.config, or make the user: samsa user add NAME.',
+    });
+    expect((await problem(port, ...sasl('SCRAM-SHA-256', 'secret'))).text).toContain('only PLAIN');
+    const flags = sasl('PLAIN', 'secret').flatMap((property) => ['-X', property]);
+    const { stdout, code } = await cli(port, ['doctor', ...flags]);
+    expect(stdout).toContain('authenticated with PLAIN');
+    expect(code).toBe(0);
+  });
+
+  test('nothing listens', async () => {
+    const port = await freePort();
+    expect((await problem(port)).advice).toContain(`Nothing listens on port ${port} here: start the broker`);
+  });
+
+  test('the name is unknown', async () => {
+    const lookup = async (): Promise<string[]> => {
+      throw Object.assign(new Error('getaddrinfo'), { code: 'ENOTFOUND' });
+    };
+    expect(await diagnosed({ host: 'kafka-1', port: 9092 }, lookup)).toMatchObject([
+      { status: 'problem', text: 'kafka-1 does not resolve (ENOTFOUND)' },
+    ]);
+  });
+
+  test('an HTTP server answers', async () => {
+    const port = await listening(
+      createServer((socket) => {
+        socket.on('error', () => {});
+        socket.once('data', () => socket.end('HTTP/1.1 400 Bad Request\r\n\r\n'));
+      }),
+    );
+    expect((await problem(port)).advice).toMatch(/^An HTTP server answers there/);
+  });
+
+  test('another program answers, or hangs up', async () => {
+    const other = await listening(
+      createServer((socket) => {
+        socket.on('error', () => {});
+        socket.end('SSH-2.0-OpenSSH_9.2\r\n');
+      }),
+    );
+    expect((await problem(other)).advice).toContain('Another program answers there (it began with 5353482d');
+    const silent = await listening(createServer((socket) => socket.on('error', () => {}).end()));
+    expect((await problem(silent)).advice).toMatch(/^The connection was accepted, then closed/);
+  });
+
+  test('a broker that has not completed its start answers nothing yet', async () => {
+    const port = await listening(createServer((socket) => socket.on('error', () => {}).resume()));
+    const short = ['request.timeout.ms=100', 'socket.connection.setup.timeout.ms=100'];
+    expect((await problem(port, ...short)).advice).toMatch(/^The broker may still be starting.* Its log says/);
+  });
+
+  test('a controller’s listener is recognised', async () => {
+    const { broker } = await startTestBroker(WITH_CONTROLLER);
+    const { port } = broker.boundListeners.find(({ name }) => name === 'CONTROLLER')!;
+    expect((await problem(port)).text).toContain('is the listener of a controller');
+  });
+
+  describe('TLS', () => {
+    let certificate: { private: string; cert: string };
+    beforeAll(async () => {
+      certificate = await generate([{ name: 'commonName', value: 'kafka.example' }]);
+    });
+    const tlsServer = () =>
+      listening(
+        createTlsServer({ key: certificate.private, cert: certificate.cert }, (socket) => {
+          socket.on('error', () => {});
+        }).on('tlsClientError', () => {}),
+      );
+
+    test('a listener that wants it is found out', async () => {
+      const port = await tlsServer();
+      expect(await problem(port)).toEqual({
+        status: 'problem',
+        text: `127.0.0.1:${port} wants TLS`,
+        advice: 'Set security.protocol=SSL (or SASL_SSL), and ssl.truststore.location to the certificate of its CA.',
+      });
+    });
+
+    test('a certificate that is not trusted, or is for another name', async () => {
+      const port = await tlsServer();
+      expect((await problem(port, 'security.protocol=SSL')).advice).toMatch(/^The certificate is self-signed/);
+      const trusted = ['security.protocol=SSL', `ssl.truststore.certificates=${certificate.cert}`];
+      expect((await problem(port, ...trusted)).advice).toContain('for the address 127.0.0.1');
+    });
+
+    test('stores of certificates may be Java’s, for either side', { tags: 'long' }, async () => {
+      const store = (name: string) => join(import.meta.dirname, '../../golden/keystores', name);
+      const known = { 'ssl.truststore.location': store('rsa-trust.jks'), 'ssl.truststore.password': 'changeit' };
+      const own = { 'ssl.keystore.location': store('rsa.p12'), 'ssl.keystore.password': 'changeit' };
+      const { port } = await startTestBroker({
+        ...{ ...known, ...own, listeners: 'SSL://localhost:0', 'ssl.client.auth': 'required' },
+        ...{ 'ssl.truststore.type': 'JKS', 'ssl.keystore.type': 'PKCS12', 'inter.broker.listener.name': 'SSL' },
+      });
+      const flags = (properties: object) =>
+        Object.entries(properties).flatMap(([key, value]) => ['-X', `${key}=${value}`]);
+      const list = (properties: object) =>
+        cli(port, ['topic', 'list', '-b', `localhost:${port}`, '-X', 'security.protocol=SSL', ...flags(properties)]);
+      expect(await list({ ...known, ...own })).toMatchObject({ code: 0, stderr: '' });
+      const wrong = await list({ ...known, 'ssl.truststore.password': 'wrong' });
+      expect(wrong).toMatchObject({ code: 2 });
+      expect(wrong.stderr).toContain('rsa-trust.jks cannot be used');
+    });
+
+    test('a broker without TLS is recognised', async () => {
+      const { port } = await startTestBroker();
+      expect((await problem(port, 'security.protocol=SSL')).text).toContain("speaks Kafka's protocol, but without TLS");
+    });
+  });
+
+  test('SASL at a listener without SASL', async () => {
+    const { port } = await startTestBroker();
+    const sasl = ['security.protocol=SASL_PLAINTEXT', 'sasl.mechanism=PLAIN', 'sasl.username=a', 'sasl.password=b'];
+    expect((await problem(port, ...sasl)).advice).toContain('This listener does not ask for SASL');
+  });
+
+  test('advertised addresses that are unreachable', async () => {
+    const closedPort = await freePort();
+    const closed = await startTestBroker({ 'advertised.listeners': `PLAINTEXT://127.0.0.1:${closedPort}` });
+    const found = await problem(closed.port);
+    expect(found.text).toContain(`broker 1 advertises 127.0.0.1:${closedPort}, but no connection`);
+    expect(found.advice).toContain(`Set advertised.listeners of broker 1 to what this machine can reach`);
+  });
+
+  test('a log dir that is nearly full, although its broker answers', async () => {
+    const fs = new MemoryFileSystem();
+    fs.capacityBytes = 40 * MIB;
+    const { config } = loadBrokerConfig({ set: ['listeners=PLAINTEXT://127.0.0.1:0', 'log.dirs=/data'] });
+    const broker = await Broker.start({ config, logger: silentLogger, fs });
+    onTestFinished(() => broker.stop());
+    const { port } = broker.boundListeners[0]!;
+    expect(await cli(port, ['doctor'])).toMatchObject({ code: 0 });
+    await expect.poll(() => fs.exists('/data/.samsa-reserve')).toBe(true);
+    // Other programs fill the disk. The reserve is a twentieth of it.
+    await fs.writeFile('/other', Buffer.alloc((await fs.space('/')).usableBytes - MIB));
+    const found = await problem(port);
+    expect(found.text).toBe('the disk of /data on broker 1 is nearly full: new messages are refused, now or soon');
+    expect(found.advice).toMatch(/^Delete topics/);
+  });
+
+  test('an advertised name that is unknown here', async () => {
+    const { port } = await startTestBroker({ 'advertised.listeners': 'PLAINTEXT://kafka:9092' });
+    const lookup = async (host: string): Promise<string[]> => {
+      if (host === '127.0.0.1') return [host];
+      throw Object.assign(new Error('getaddrinfo'), { code: 'ENOTFOUND' });
+    };
+    const findings = await diagnosed({ host: '127.0.0.1', port }, lookup);
+    expect(findings.at(-1)).toMatchObject({
+      status: 'problem',
+      text: 'broker 1 advertises kafka:9092, which does not resolve here (ENOTFOUND)',
+    });
+  });
+
+  test('an advertised address that is another cluster', async () => {
+    const other = await startTestBroker();
+    const confused = await startTestBroker({ 'advertised.listeners': `PLAINTEXT://127.0.0.1:${other.port}` });
+    expect((await problem(confused.port)).text).toContain('where another cluster answers');
+  });
+
+  test('an advertised localhost is no use to clients elsewhere', async () => {
+    const { port } = await startTestBroker({ 'advertised.listeners': 'PLAINTEXT://localhost:9092' });
+    // 0.0.0.0 reaches this machine by a name that is not local.
+    const findings = await diagnosed({ host: '0.0.0.0', port }, async () => ['127.0.0.1']);
+    expect(findings.at(-1)!.text).toContain('which is this machine itself, although you came through 0.0.0.0');
+  });
+});

@@ -1,0 +1,26 @@
+import { expect, test } from 'vitest';
+import { replicasFor } from '../../../src/admin/replicas.ts';
+
+const brokers = (...racks: (string | null)[]) => racks.map((rack, at) => ({ nodeId: at + 1, rack }));
+
+test('replicas stay where they are, and new ones are spread over the brokers', () => {
+  const grown = replicasFor([[1], [1], [1], [1]], brokers(null, null, null), 2);
+  expect(grown).toEqual([
+    [1, 2],
+    [3, 1],
+    [2, 1],
+    [1, 3],
+  ]);
+});
+
+test('a new replica goes to another rack if there is one', () => {
+  expect(replicasFor([[1], [1]], brokers('a', 'a', 'b'), 2)).toEqual([
+    [1, 3],
+    [3, 1],
+  ]);
+});
+
+test('the last replicas go first, and a broker has one replica at most', () => {
+  expect(replicasFor([[3, 1, 2]], brokers(null, null, null), 1)).toEqual([[3]]);
+  expect(() => replicasFor([[1]], brokers(null, null), 3)).toThrow('2 are live');
+});

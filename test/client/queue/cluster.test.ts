@@ -1,0 +1,107 @@
+/** Workers on three brokers. */
+import { expect, onTestFinished, test } from 'vitest';
+import { startCluster } from '../../../src/index.ts';
+import { ALICE, ask, PLAIN } from '../../services/http/logins.ts';
+import { POLL_TIMEOUT_MS } from '../../support/timeouts.ts';
+
+async function start(configs = {}) {
+  const cluster = await startCluster({ topics: { jobs: 3 }, configs });
+  onTestFinished(() => cluster.close());
+  return cluster;
+}
+
+test('a worker with one slot takes turns at three leaders, and locks nothing ahead', { tags: 'long' }, async () => {
+  const cluster = await start();
+  const jobs = cluster.queue('jobs');
+  const held: string[] = [];
+  await jobs.process((message) => new Promise(() => held.push(message.text()))).ready();
+  await jobs.send([0, 1, 2].map((partition) => ({ partition, value: `${partition}` })));
+  await expect.poll(() => held).toHaveLength(1);
+  const done: [string, number][] = [];
+  jobs.process((message) => done.push([message.text(), message.deliveryCount]));
+  await expect.poll(() => done).toHaveLength(2);
+  expect([...done, [held[0], 1]].sort()).toEqual([0, 1, 2].map((value) => [`${value}`, 1]));
+});
+
+test('each broker is killed in turn: all is done, and nothing again after its confirmation', {
+  tags: 'long',
+}, async () => {
+  const cluster = await start();
+  const jobs = cluster.queue<number>('jobs', { attempts: 10 });
+  const [handled, confirmed] = [new Set<number>(), new Set<number>()];
+  const repeated: number[] = [];
+  for (const concurrency of [1, 4, 8]) {
+    const handle = async (message: { json(): number }): Promise<void> => {
+      if (confirmed.has(message.json())) repeated.push(message.json());
+      await new Promise(setImmediate);
+      handled.add(message.json());
+    };
+    const worker = jobs.process(handle, { concurrency });
+    worker.on('completed', (message) => confirmed.add(message.json()));
+    for (const event of ['lost', 'warning'] as const) worker.on(event, () => {});
+  }
+  let sent = 0;
+  const send = () => jobs.send(Array.from({ length: 150 }, () => ({ partition: sent % 3, value: `${sent++}` })));
+  // So the coordinators of the group and of its state, and each leader, are killed.
+  for (const broker of cluster.brokers) {
+    await send();
+    await cluster.waitFor(() => handled.size > sent - 140, POLL_TIMEOUT_MS);
+    await cluster.kill(broker);
+    await send();
+    await cluster.waitFor(() => handled.size === sent, POLL_TIMEOUT_MS);
+    await cluster.start(broker);
+    const isInSync = async () =>
+      (await cluster.client.metadata(null)).topics.every(({ partitions }) =>
+        partitions.every(({ isrNodes }) => isrNodes.length === 3),
+      );
+    await cluster.waitFor(isInSync, POLL_TIMEOUT_MS);
+  }
+  await jobs.close();
+  expect(repeated).toEqual([]);
+});
+
+test('a worker turns away from an isolated leader, whether that answers it or not', { tags: 'long' }, async () => {
+  const run = async (fromClients: boolean): Promise<void> => {
+    const cluster = await start();
+    const done = new Set<string>();
+    const worker = cluster.queue('jobs').process((message) => done.add(message.text()));
+    for (const event of ['lost', 'warning'] as const) worker.on(event, () => {});
+    await worker.ready();
+    // The first of the worker's bootstrap servers.
+    cluster.isolate(1, { fromClients });
+    await cluster.produce(
+      'jobs',
+      [0, 1, 2].map((partition) => ({ partition, value: `${partition}` })),
+    );
+    // Shorter than the two time-outs that requests to this broker would take.
+    await cluster.waitFor(() => done.size === 3, POLL_TIMEOUT_MS);
+  };
+  await Promise.all([run(false), run(true)]);
+});
+
+test('a user of one HTTP address gets the messages of all leaders, and another address shows them', {
+  tags: 'long',
+}, async () => {
+  const cluster = await start({
+    'http.listeners': 'http://127.0.0.1:0',
+    'listener.name.http.sasl.enabled.mechanisms': 'PLAIN',
+    'listener.name.http.plain.sasl.jaas.config': `${PLAIN} user_alice="alice's";`,
+  });
+  const at = (index: number, path: string, body?: object) =>
+    ask({ url: cluster.brokers[index]!.httpUrl }, `/queues/jobs${path}`, ALICE, body);
+  await cluster.produce(
+    'jobs',
+    [0, 1, 2].map((partition) => ({ partition, value: `${partition}` })),
+  );
+  const messages = [];
+  while (messages.length < 3) messages.push(...(await at(0, '/receive?max=10&wait=20000', {})).body.messages);
+  expect(messages.map(({ value, deliveryCount }) => `${value} ${deliveryCount}`).sort()).toEqual(['0 1', '1 1', '2 1']);
+  expect((await at(1, '')).body).toMatchObject({ waiting: 0, inFlight: 3 });
+  const receipts = messages.map(({ receipt }) => receipt);
+  expect((await at(1, '/acknowledge', { receipts })).body.detail).toContain(
+    'send it to where the message was received',
+  );
+  expect((await at(0, '/acknowledge', { receipts })).body.results).toEqual(receipts.map((receipt) => ({ receipt })));
+  expect((await at(0, '/receive', {})).body.messages).toEqual([]);
+  expect((await at(2, '')).body).toMatchObject({ waiting: 0, inFlight: 0 });
+});

@@ -1,0 +1,120 @@
+/** `queue()` over sockets: TLS, logins, ACLs, and brokers that are not there. */
+import { once } from 'node:events';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { AclOperation, AclPermission, PatternType, ResourceType } from '../../../src/broker/metadata/image/acls.ts';
+import { type ConnectionOptions, type QueueOptions, queue } from '../../../src/client/queue/index.ts';
+import { type EmbeddedBroker, startBroker } from '../../../src/index.ts';
+import * as api from '../../support/apis.ts';
+import { authority } from '../../support/certificates.ts';
+
+const ca = authority();
+const ssl = { ca: Buffer.from(ca.cert) };
+const login = (username: string, password = 'secret') => ({ mechanism: 'plain', username, password }) as const;
+
+let broker: EmbeddedBroker;
+beforeAll(async () => {
+  const { cert, key } = ca.issue({ CN: 'broker' });
+  const configs = {
+    listeners: 'SASL_SSL://localhost:0',
+    'sasl.enabled.mechanisms': 'PLAIN,OAUTHBEARER',
+    'listener.name.sasl_ssl.oauthbearer.sasl.jaas.config':
+      'org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required unsecuredLoginStringClaim_sub="broker";',
+    'listener.name.sasl_ssl.plain.sasl.jaas.config':
+      'org.apache.kafka.common.security.plain.PlainLoginModule required user_admin="secret" user_alice="secret";',
+    'ssl.keystore.type': 'PEM',
+    'ssl.keystore.certificate.chain': cert,
+    'ssl.keystore.key': key,
+    'connection.failed.authentication.delay.ms': 0,
+    'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+    'super.users': 'User:ANONYMOUS;User:admin',
+  };
+  broker = await startBroker({ configs });
+});
+afterAll(() => broker.close());
+
+function open(name: string, options: QueueOptions & ConnectionOptions) {
+  const opened = queue(name, { brokers: broker.bootstrapServers, ...options });
+  onTestFinished(() => opened.close({ force: true }));
+  return opened;
+}
+
+function failureOf(name: string, options: QueueOptions & ConnectionOptions): Promise<void> {
+  return open(name, options)
+    .process(() => {})
+    .ready();
+}
+
+async function letAliceRead(resourceType: number, resourceName: string): Promise<void> {
+  const rule = {
+    resourcePatternType: PatternType.LITERAL,
+    permissionType: AclPermission.ALLOW,
+    operation: AclOperation.READ,
+  };
+  const creations = [{ ...rule, resourceType, resourceName, principal: 'User:alice', host: '*' }];
+  await broker.client.request(api.createAcls, 3, { creations });
+}
+
+test('a queue works with TLS and SASL, also across a reset of the broker', async () => {
+  const jobs = open('jobs', { ssl, sasl: login('admin') });
+  const worker = jobs.process((message) => message.json());
+  const [[, first]] = await Promise.all([once(worker, 'completed'), jobs.add('before')]);
+  await broker.reset();
+  const [[, second]] = await Promise.all([once(worker, 'completed'), broker.produce('jobs', { value: '"after"' })]);
+  expect([first, second]).toEqual(['before', 'after']);
+});
+
+test('tokens come from a function, which may fail for a while', async () => {
+  const part = (json: object) => Buffer.from(JSON.stringify(json)).toString('base64url');
+  let calls = 0;
+  const token = async (): Promise<string> => {
+    if (calls++ === 0) throw new Error('the identity provider is down');
+    return `${part({ alg: 'none' })}.${part({ sub: 'admin', exp: Math.floor(Date.now() / 1000) + 3600 })}.`;
+  };
+  const worker = open('tokens', { ssl, sasl: { mechanism: 'oauthbearer', token } }).process(() => {});
+  await Promise.all([once(worker, 'completed'), broker.produce('tokens', { value: 'v' })]);
+  expect(calls).toBeGreaterThan(2);
+});
+
+test('a wrong password and an unknown CA end the worker', async () => {
+  await expect(failureOf('jobs', { ssl, sasl: login('admin', 'wrong') })).rejects.toMatchObject({
+    error: 'SASL_AUTHENTICATION_FAILED',
+  });
+  await expect(failureOf('jobs', { ssl: true, sasl: login('admin') })).rejects.toThrow('Set ssl: { ca }');
+});
+
+test('a missing option and a missing broker are warned of at once', async () => {
+  const warningOf = async (options: ConnectionOptions) =>
+    (
+      await once(
+        open('jobs', options).process(() => {}),
+        'warning',
+      )
+    )[0].message;
+  expect(await warningOf({})).toContain('The listener may need the option ssl or sasl.');
+  expect(await warningOf({ brokers: '127.0.0.1:1' })).toContain('Nothing listens on port 1 here');
+});
+
+test('Read for the group and the topic is enough, unless there are settings', async () => {
+  const asAlice = { ssl, sasl: login('alice') };
+  await broker.createTopic('hers');
+  await expect(failureOf('hers', asAlice)).rejects.toMatchObject({ error: 'GROUP_AUTHORIZATION_FAILED' });
+  await letAliceRead(ResourceType.GROUP, 'hers');
+  await expect(failureOf('hers', asAlice)).rejects.toMatchObject({ error: 'TOPIC_AUTHORIZATION_FAILED' });
+  await letAliceRead(ResourceType.TOPIC, 'hers');
+  await expect(failureOf('hers', { ...asAlice, attempts: 3 })).rejects.toThrow('DescribeConfigs and AlterConfigs');
+  let isDone = false;
+  const worker = open('hers', asAlice).process(() => (isDone = true));
+  const [warning] = await once(worker, 'warning');
+  expect(warning.message).toContain('the new queue skips messages that were sent before now');
+  await expect.poll(async () => (await broker.produce('hers', { value: 'v' })) && isDone).toBe(true);
+});
+
+test.each<[object, string]>([
+  [{ brokers: [] }, 'brokers names no server'],
+  [{ ssl: { ca: './ca.pem' } }, 'ssl.ca is the content of a PEM file, not its path'],
+  [{ sasl: { mechanism: 'gssapi' } }, 'sasl.mechanism is plain, scram-sha-256, scram-sha-512 or oauthbearer'],
+  [{ sasl: { mechanism: 'plain', username: 'alice', password: undefined } }, 'sasl needs a username and a password'],
+  [{ broker: 'localhost:9092' }, 'Did you mean brokers?'],
+])('%j is refused', (options, sentence) => {
+  expect(() => queue('jobs', options)).toThrow(sentence);
+});

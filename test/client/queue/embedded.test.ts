@@ -1,0 +1,212 @@
+/** Workers on an embedded broker. `compat-tests/queue/` has what they do on any broker, also on Apache Kafka. */
+import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
+import { afterAll, afterEach, beforeAll, expect, expectTypeOf, test } from 'vitest';
+import { describeConfigsRequest, describeConfigsResponse } from '../../../protocol/schema/32-describe-configs.ts';
+import { CONFIG_OF } from '../../../src/client/share/queue-settings.ts';
+import { type EmbeddedBroker, type QueueMessage, Reject, startBroker, type Worker } from '../../../src/index.ts';
+import { POLL_TIMEOUT_MS } from '../../support/timeouts.ts';
+
+let broker: EmbeddedBroker;
+beforeAll(async () => {
+  broker = await startBroker();
+});
+afterEach(() => broker.reset());
+afterAll(() => broker.close());
+
+/** A handler that runs until the test ends it. */
+function heldHandler() {
+  const running: { message: QueueMessage; end(): void }[] = [];
+  const handle = (message: QueueMessage) => new Promise<void>((end) => running.push({ message, end }));
+  const nth = async (index: number) => {
+    await broker.waitFor(() => running.length > index, POLL_TIMEOUT_MS);
+    return running[index]!;
+  };
+  return { running, handle, nth };
+}
+
+function next(worker: Worker, event: 'completed' | 'failed' | 'lost') {
+  return new Promise<{ message: QueueMessage; detail: unknown }>((resolve) => {
+    worker.once(event, (message: QueueMessage, detail: unknown) => resolve({ message, detail }));
+  });
+}
+
+test('values have the type of the queue, and simultaneous adds keep their order', async () => {
+  const jobs = broker.queue<{ n: number }>('jobs');
+  const sent = await Promise.all([0, 1, 2, 3].map((n) => jobs.add({ n })));
+  expect(sent.map(({ offset }) => offset)).toEqual([0, 1, 2, 3]);
+  const seen: number[] = [];
+  jobs.process((message) => {
+    expectTypeOf(message.json()).toEqualTypeOf<{ n: number }>();
+    seen.push(message.json().n);
+  });
+  await expect.poll(() => seen).toEqual([0, 1, 2, 3]);
+});
+
+test('a handler keeps its message while the clock passes many locks', async () => {
+  const jobs = broker.queue('jobs');
+  const { running, handle, nth } = heldHandler();
+  const worker = jobs.process(handle, { concurrency: 2 });
+  await jobs.add(1);
+  const { message, end } = await nth(0);
+  await broker.clock.advance(120_000);
+  expect([running.length, message.signal.aborted]).toEqual([1, false]);
+  end();
+  await next(worker, 'completed');
+});
+
+test('an idle worker passes a week with a few requests, and works afterwards', async () => {
+  const jobs = broker.queue('jobs');
+  const warnings: Error[] = [];
+  const worker = jobs.process(() => {}).on('warning', (warning) => warnings.push(warning));
+  await worker.ready();
+  const requests = broker.faults.inject({ clientId: 'samsa-queue', delayMs: 0 });
+  await broker.clock.advance(7 * 86_400_000);
+  // One for each deadline of the advance would be 10,000.
+  expect(requests.fired).toBeLessThan(2000);
+  await Promise.all([next(worker, 'completed'), jobs.add(1)]);
+  expect(warnings).toEqual([]);
+});
+
+test('timeoutMs and retryDelayMs follow the clock', async () => {
+  const jobs = broker.queue('jobs', { retryDelayMs: 50_000 });
+  const { running, handle, nth } = heldHandler();
+  const worker = jobs.process(handle, { timeoutMs: 100_000 });
+  await jobs.add(1);
+  const { message } = await nth(0);
+  const [{ detail }] = await Promise.all([next(worker, 'failed'), broker.clock.advance(100_000)]);
+  expect([detail, message.signal.aborted]).toMatchObject([{ error: 'REQUEST_TIMED_OUT' }, true]);
+  await broker.clock.advance(10_000);
+  expect(running).toHaveLength(1);
+  await broker.clock.advance(50_000);
+  expect((await nth(1)).message.deliveryCount).toBe(2);
+});
+
+test('a worker whose renewals do not arrive loses its lock to another', async () => {
+  const { handle, nth } = heldHandler();
+  const cutOff = broker.queue('jobs', { clientId: 'cut-off' }).process(handle);
+  await broker.produce('jobs', { value: 'v' });
+  const { message, end } = await nth(0);
+  broker.faults.inject({ api: 'ShareAcknowledge', clientId: 'cut-off', blackHole: true });
+  const other = broker.queue('jobs').process(() => {});
+  await other.ready();
+  const [completed] = await Promise.all([next(other, 'completed'), broker.clock.advance(30_000)]);
+  expect([completed.message.deliveryCount, message.signal.reason?.message]).toEqual([
+    2,
+    'the lock of offset 0 of jobs-0 is lost: it expired after 30000 ms. The message can be delivered again',
+  ]);
+  end();
+  expect((await next(cutOff, 'lost')).detail).toBe(message.signal.reason);
+});
+
+test('an acknowledgement whose connection breaks is reported as lost, and the message comes again', async () => {
+  const jobs = broker.queue('jobs');
+  broker.faults.inject({ api: 'ShareAcknowledge', disconnect: true, count: 1 });
+  const worker = jobs.process(() => {});
+  const [lost, completed] = await Promise.all([next(worker, 'lost'), next(worker, 'completed'), jobs.add(1)]);
+  expect([lost.message.deliveryCount, lost.detail, completed.message.deliveryCount]).toMatchObject([
+    1,
+    { error: 'NETWORK_EXCEPTION' },
+    2,
+  ]);
+});
+
+test.each([
+  { api: 'ShareFetch', error: 'SHARE_SESSION_NOT_FOUND' },
+  { api: 'ShareFetch', error: 'NOT_LEADER_OR_FOLLOWER' },
+  { api: 'ShareFetch', disconnect: true },
+  { api: 'ShareGroupHeartbeat', error: 'NOT_COORDINATOR' },
+  { api: 'ShareGroupHeartbeat', disconnect: true, after: true },
+] as const)('a worker outlasts %o', async (fault) => {
+  const injected = broker.faults.inject({ ...fault, count: 2 });
+  const jobs = broker.queue('jobs');
+  await Promise.all([
+    next(
+      jobs.process(() => {}),
+      'completed',
+    ),
+    jobs.add(1),
+  ]);
+  expect(injected.fired).toBe(2);
+});
+
+test('a worker follows a topic that is deleted and created again', async () => {
+  const jobs = broker.queue('jobs');
+  const worker = jobs.process((message) => message.text());
+  await Promise.all([next(worker, 'completed'), broker.produce('jobs', { value: 'old' })]);
+  await broker.deleteTopic('jobs');
+  const [{ detail }] = await Promise.all([next(worker, 'completed'), broker.produce('jobs', { value: 'new' })]);
+  expect(detail).toBe('new');
+});
+
+test('closing by force gives the message to another worker at once', async () => {
+  const jobs = broker.queue('jobs');
+  const { handle, nth } = heldHandler();
+  const first = jobs.process(handle);
+  await jobs.add(1);
+  const { message } = await nth(0);
+  const closing = first.close();
+  await Promise.all([closing, first.close({ force: true })]);
+  expect(message.signal.reason).toMatchObject({ message: 'the worker was closed by force' });
+  jobs.process(handle);
+  expect((await nth(1)).message.deliveryCount).toBe(2);
+});
+
+test('a reset ends workers, and the same queue then starts afresh', async () => {
+  const { handle, nth } = heldHandler();
+  const before = broker.queue('jobs', { attempts: 2 });
+  const closed = once(before.process(handle), 'closed');
+  await before.add('old');
+  const { message } = await nth(0);
+  await broker.reset();
+  await closed;
+  expect(message.signal.aborted).toBe(true);
+  await expect(before.add('late')).rejects.toThrow('queue jobs is closed');
+  const after = broker.queue('jobs', { deadLetterTopic: 'dlq.jobs' });
+  await after.add('new');
+  const worker = after.process(({ deliveryCount }) => {
+    throw deliveryCount < 3 ? new Error('again') : new Reject();
+  });
+  worker.on('failed', () => {});
+  const [letter] = await broker.waitForRecords('dlq.jobs', 1, 20_000);
+  expect([`${letter!.value}`, `${letter!.headers['__dlq.errors.delivery.count']}`]).toEqual(['"new"', '3']);
+});
+
+test('a failure without a listener is printed once', async () => {
+  const warnings: string[] = [];
+  const jobs = broker.queue('jobs');
+  const worker = jobs.process(({ deliveryCount }) => {
+    if (deliveryCount < 3) throw 'no Error';
+  });
+  worker.on('warning', ({ message }) => warnings.push(message));
+  await Promise.all([next(worker, 'completed'), jobs.add(1)]);
+  expect(warnings).toEqual([expect.stringMatching(/^a handler failed; worker.on\('failed', …\).*no Error/)]);
+});
+
+test('docs/queues.md has each setting with its config, and the defaults of a new queue', async () => {
+  const text = readFileSync(new URL('../../../docs/queues.md', import.meta.url), 'utf8');
+  const rows = [...text.matchAll(/^\| `(\w+)` \| `?(\w+)`? \| `([\w.]+)` \|/gm)];
+  expect(Object.fromEntries(rows.map(([, setting, , config]) => [setting, config]))).toEqual(CONFIG_OF);
+  await broker
+    .queue('jobs')
+    .process(() => {})
+    .ready();
+  const resources = [{ resourceType: 32, resourceName: 'jobs', configurationKeys: null }];
+  const { results } = await broker.client.request([describeConfigsRequest, describeConfigsResponse], 4, { resources });
+  const told = new Map(results[0]!.configs.map(({ name, value }) => [name, value || 'none']));
+  // The configs of delays are hidden, since Apache Kafka does not have them.
+  const shown = rows.filter(([, setting]) => !setting!.endsWith('DelayMs'));
+  expect(shown.map(([, , , config]) => told.get(config!))).toEqual(shown.map(([, , value]) => value));
+});
+
+test('mistakes are named', async () => {
+  const misspelt: object = { topic: 'orders' };
+  expect(() => broker.queue('jobs', misspelt)).toThrow(/no option topic;.*Did you mean topics\?/);
+  expect(() => broker.queue('')).toThrow('a queue needs a name');
+  const jobs = broker.queue('jobs', { topics: ['a', 'b'] });
+  expect(() => jobs.process(() => {}, { concurrency: 0 })).toThrow('concurrency is a whole number from 1');
+  await expect(jobs.add(1)).rejects.toThrow('with the option topic: a or b');
+  await expect(jobs.add(undefined, { topic: 'a' })).rejects.toThrow('a value that JSON can represent');
+  const invalid = broker.queue('two words').process(() => {});
+  await expect(invalid.ready()).rejects.toMatchObject({ error: 'INVALID_TOPIC_EXCEPTION' });
+});

@@ -1,0 +1,72 @@
+import { expect, it } from 'vitest';
+import { Scheduler } from '../../../src/common/async/scheduler.ts';
+import { SimulatedClock, SystemClock } from '../../../src/common/platform/clock.ts';
+
+it('one part of long work runs in each turn of the event loop, in the order of the waits', async () => {
+  const scheduler = new Scheduler(new SystemClock());
+  const ran: string[] = [];
+  const work = (name: string, parts: number): void => {
+    ran.push(name);
+    if (parts > 1) scheduler.wait('long', () => work(name, parts - 1));
+  };
+  scheduler.wait('long', () => work('a', 3));
+  scheduler.wait('long', () => work('b', 2));
+  for (const expected of ['a', 'ab', 'aba', 'abab', 'ababa', 'ababa']) {
+    await new Promise(setImmediate);
+    expect(ran.join('')).toBe(expected);
+  }
+});
+
+it('short parts run several in a turn, beside the long one, and the rest in order in the next turns', async () => {
+  const scheduler = new Scheduler(new SystemClock());
+  const ran: number[] = [];
+  let longParts = 0;
+  const long = (): void => {
+    // An endless chain would keep a core busy for all later test files of this process.
+    if (++longParts < 10) scheduler.wait('long', long);
+  };
+  scheduler.wait('long', long);
+  for (let i = 0; i < 120; i++) scheduler.wait('members', () => ran.push(i));
+  for (const [turn, expected] of [50, 100, 120].entries()) {
+    await new Promise(setImmediate);
+    expect([ran.length, longParts]).toEqual([expected, turn + 1]);
+  }
+  expect(ran).toEqual(Array.from({ length: 120 }, (_, i) => i));
+});
+
+it('a part that fails does not keep the others from their turn', () => {
+  const turns: (() => void)[] = [];
+  const clock = Object.assign(new SimulatedClock(), { nextTurn: (turn: () => void) => void turns.push(turn) });
+  const scheduler = new Scheduler(clock);
+  let hasRun = false;
+  scheduler.wait('files', () => {
+    throw new Error('planted');
+  });
+  scheduler.wait('files', () => {
+    hasRun = true;
+  });
+  expect(() => turns.shift()!()).toThrow('planted');
+  turns.shift()!();
+  expect([hasRun, turns.length]).toEqual([true, 0]);
+});
+
+it('work in steps continues until its slice is over', async () => {
+  let nowMs = 0;
+  const clock = Object.assign(new SimulatedClock(), { monotonic: () => nowMs });
+  const scheduler = new Scheduler(clock);
+  let others = 0;
+  const other = (): void => {
+    others++;
+    scheduler.wait('long', other);
+  };
+  scheduler.wait('long', other);
+  function* steps(): Generator<undefined, string> {
+    for (let i = 0; i < 10; i++) {
+      // Two steps fit into a slice of half a millisecond.
+      nowMs += 0.25;
+      yield;
+    }
+    return `others had ${others} turns`;
+  }
+  expect(await scheduler.slices().run(steps())).toBe('others had 6 turns');
+});

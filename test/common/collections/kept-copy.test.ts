@@ -1,0 +1,10 @@
+import { expect, it } from 'vitest';
+import { keptCopy } from '../../../src/common/collections/kept-copy.ts';
+
+it('a kept copy holds neither the memory of the request nor a pool of Node', () => {
+  const request = Buffer.from('a request with a few bytes to keep');
+  const copy = keptCopy(request.subarray(2, 9));
+  request.fill(0);
+  expect(copy.toString()).toBe('request');
+  expect(copy.buffer.byteLength).toBe(7);
+});

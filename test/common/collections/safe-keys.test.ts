@@ -1,0 +1,64 @@
+import { expect, test } from 'vitest';
+import {
+  AclOperation,
+  AclPermission,
+  aclKey,
+  PatternType,
+  ResourceType,
+} from '../../../src/broker/metadata/image/acls.ts';
+import { Authorizer } from '../../../src/broker/security/authorizer.ts';
+import { textKey } from '../../../src/common/collections/safe-keys.ts';
+import { checkPropertyNames } from '../../../src/common/collections/untrusted-json.ts';
+import { RegistryState } from '../../../src/services/schema-registry/store/state.ts';
+
+const LONG = 'x'.repeat(16_400);
+
+test('long texts get short keys that differ, also by an unpaired surrogate', () => {
+  const keys = ['a', 'b', '\ud800', '\ud801'].map((last) => textKey(LONG + last));
+  expect(new Set(keys).size).toBe(4);
+  expect(Math.max(...keys.map(({ length }) => length))).toBeLessThan(100);
+});
+
+test('the key of an ACL is short enough to be hashed', () => {
+  const acl = {
+    resourceType: ResourceType.GROUP,
+    patternType: PatternType.LITERAL,
+    resourceName: '\x01'.repeat(4000),
+    principal: 'User:a',
+    host: '*',
+    operation: AclOperation.READ,
+    permissionType: AclPermission.ALLOW,
+  };
+  expect(aclKey(acl).length).toBeLessThan(16_384);
+});
+
+test.for([`"${LONG}`, `"${LONG}\\`, `["${LONG}\\":", 1]`, `{"a":"${LONG}"}`])('%#: no long property name', (text) => {
+  expect(checkPropertyNames(text)).toBe(true);
+});
+
+test.for([`{"${LONG}":1}`, `{"a\\"":"\\\\","${LONG}"\n:1}`])('%#: a long property name', (text) => {
+  expect(() => checkPropertyNames(text)).toThrow('a property name has 16400 characters');
+});
+
+test('the schema registry skips a record with a long subject', () => {
+  const state = new RegistryState();
+  for (const subject of ['orders', LONG]) {
+    const key = JSON.stringify({ keytype: 'SCHEMA', subject, version: 2 ** 30, magic: 1 });
+    state.apply({ key, value: JSON.stringify({ id: 1, schema: '"int"' }) }, 0);
+  }
+  expect(state.subjects()).toEqual(['orders']);
+  expect(state.version('orders', 2 ** 30)?.id).toBe(1);
+});
+
+test('long names evict cached authorization decisions sooner than short ones', () => {
+  const isStillCached = (nameLength: number): boolean => {
+    const acls = new Map();
+    const authorizer = new Authorizer({ acls: () => acls, superUsers: new Set(), allowIfNoAcl: false });
+    const requester = { principal: { type: 'User', name: 'a', tokenAuthenticated: false }, host: '127.0.0.1' };
+    const decide = (name: string) => authorizer.decide(requester, AclOperation.READ, ResourceType.GROUP, name);
+    const first = decide('first');
+    for (let i = 0; i < 2000; i++) decide(`${i}`.padEnd(nameLength));
+    return decide('first') === first;
+  };
+  expect([isStillCached(10), isStillCached(4096)]).toEqual([true, false]);
+});

@@ -1,0 +1,30 @@
+/** `jaas-texts.json` is what Apache Kafka 4.3.1 made of these texts (generators/JaasTexts.java). */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { parseJaas } from '../../../src/common/config/jaas.ts';
+
+interface Golden {
+  readonly text: string;
+  readonly loginModule?: string | null;
+  readonly options?: Readonly<Record<string, string>>;
+  readonly error?: string;
+}
+
+const golden: readonly Golden[] = JSON.parse(
+  readFileSync(join(import.meta.dirname, '../../golden/jaas-texts.json'), 'utf8'),
+);
+
+/** What is refused by whoever asked for the entries: several of them, and modules of Java's own. */
+function entryOf(text: string): Golden {
+  const entries = parseJaas(text);
+  if (entries.length !== 1)
+    throw new Error(`JAAS config property contains ${entries.length} login modules, should be 1 module`);
+  return { text, loginModule: entries[0]!.loginModule, options: Object.fromEntries(entries[0]!.options) };
+}
+
+test.each(golden.map((each) => [each.text, each] as const))('%j', (text, { error, ...entry }) => {
+  if (error === undefined) expect(entryOf(text)).toEqual(entry);
+  else if (error.includes('JndiLoginModule is not allowed')) expect(parseJaas(text)).toHaveLength(1);
+  else expect(() => entryOf(text)).toThrow(error.replace(/ '[^']*' in JAAS config$/, ''));
+});

@@ -1,0 +1,42 @@
+import { describe, expect, test } from 'vitest';
+import { DescriptorWait, lastDescriptors } from '../../../src/common/platform/files/descriptors.ts';
+
+const emfile = Object.assign(new Error('too many open files'), { code: 'EMFILE' });
+
+describe('work that needs a descriptor while there is none', () => {
+  test('waits, and closes idle files first', async () => {
+    const wait = new DescriptorWait();
+    let free = -3;
+    const idle = ['a', 'b'];
+    wait.onShortage(async () => {
+      free++;
+      return idle.pop() !== undefined;
+    });
+    const opened = await wait.run(async () => {
+      if (free < 0) throw emfile;
+      return 'open';
+    });
+    expect([opened, idle]).toEqual(['open', []]);
+  });
+
+  test('fails if nobody can close files, and for other reasons', async () => {
+    const wait = new DescriptorWait();
+    await expect(wait.run(() => Promise.reject(emfile))).rejects.toBe(emfile);
+    wait.onShortage(async () => false);
+    const full = Object.assign(new Error('no space'), { code: 'ENOSPC' });
+    await expect(wait.run(() => Promise.reject(full))).rejects.toBe(full);
+  });
+});
+
+test.each([
+  [1024, 767, 768],
+  [256, 191, 192],
+  [65_536, 65_279, 65_280],
+])('of %d descriptors, a connection may have number %d and not %d', (limit, allowed, refused) => {
+  const isLast = lastDescriptors(limit);
+  expect([isLast({ _handle: { fd: allowed } }), isLast({ _handle: { fd: refused } }), isLast({})]).toEqual([
+    false,
+    true,
+    false,
+  ]);
+});

@@ -1,0 +1,21 @@
+import { expect, it } from 'vitest';
+import { SimulatedClock } from '../../../src/common/platform/clock.ts';
+import { RepeatedWarnings } from '../../../src/common/platform/logging/repeated-warnings.ts';
+
+it('warns of each subject once a minute, and says how many warnings it left out', () => {
+  const clock = new SimulatedClock();
+  const warnings = new RepeatedWarnings(clock);
+  const written: [subject: string, leftOut: number][] = [];
+  const warn = (subject: string): void => warnings.warn(subject, (leftOut) => written.push([subject, leftOut]));
+
+  for (const subject of ['a', 'a', 'b', 'a']) warn(subject);
+  expect(written).toEqual([
+    ['a', 0],
+    ['b', 0],
+  ]);
+  clock.advance(59_999);
+  warn('a');
+  clock.advance(1);
+  warn('a');
+  expect(written.slice(2)).toEqual([['a', 3]]);
+});

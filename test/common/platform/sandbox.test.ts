@@ -1,0 +1,127 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { InlineSandbox } from '../../../src/common/platform/workers/sandbox.ts';
+import { TaskCache } from '../../../src/common/platform/workers/task-cache.ts';
+import { WorkerSandbox, type WorkerSandboxOptions } from '../../../src/common/platform/workers/worker-sandbox.ts';
+import { bundle } from '../../support/worker.ts';
+import { allocate, CodedError, cached, echo, fail, retain, spin, stall, thread } from './sandbox-tasks.ts';
+
+const NEVER_MS = 3_600_000;
+const [alice, mallory] = [{ owner: 'alice' }, { owner: 'mallory' }];
+let directory: string;
+
+beforeAll(async () => {
+  directory = mkdtempSync(join(tmpdir(), 'samsa-sandbox-'));
+  await bundle('test/common/platform/sandbox-tasks.ts', { outfile: join(directory, 'sandbox.cjs') });
+});
+afterAll(() => rmSync(directory, { recursive: true }));
+
+function workers(options: Partial<WorkerSandboxOptions> = {}): WorkerSandbox {
+  const sandbox = new WorkerSandbox({ file: join(directory, 'sandbox.cjs'), timeoutMs: NEVER_MS, ...options });
+  onTestFinished(() => sandbox.close());
+  return sandbox;
+}
+
+describe.each([
+  ['threads', () => workers()],
+  ['the event loop', () => new InlineSandbox()],
+])('on %s', (_, create) => {
+  test('values are cloned, errors keep their class, and the cache outlives a task', async () => {
+    const sandbox = create();
+    expect(await sandbox.run(echo, new Map([[1n, Buffer.of(7)]]), alice)).toEqual(new Map([[1n, Uint8Array.of(7)]]));
+    expect(await sandbox.run(cached, 'first', alice)).toBe('first');
+    const error = await sandbox.run(fail, null, alice).catch((thrown: unknown) => thrown);
+    expect(error).toBeInstanceOf(CodedError);
+    expect(error).toMatchObject({ code: 42, message: 'refused' });
+    expect(await sandbox.run(cached, 'second', alice)).toBe('first');
+  });
+
+  test('an aborted task does not run, nor does one after close()', async () => {
+    const sandbox = create();
+    const signal = AbortSignal.abort(new Error('gone'));
+    await expect(sandbox.run(spin, null, { ...alice, signal })).rejects.toThrow('gone');
+    await sandbox.close();
+    await expect(sandbox.run(spin, null, alice)).rejects.toMatchObject({ code: 'EXECUTOR_CLOSED' });
+  });
+});
+
+test.each([
+  ['TIMEOUT', spin, 100],
+  ['OUT_OF_MEMORY', allocate, NEVER_MS],
+])('%s replaces the thread, and the next task runs', async (code, task, timeoutMs) => {
+  const sandbox = workers({ maxMemoryMb: 64 });
+  const before = await sandbox.run(thread, null, alice);
+  const failed = sandbox.run(task, null, { ...alice, timeoutMs });
+  const after = sandbox.run(thread, null, alice);
+  await expect(failed).rejects.toMatchObject({ name: 'SandboxError', code });
+  expect(await after).not.toBe(before);
+});
+
+test('a thread is replaced when its tasks together have retained too much', async () => {
+  const sandbox = workers({ maxMemoryMb: 64 });
+  const threads: number[] = [];
+  for (const key of 'abcdefghijkl') threads.push(await sandbox.run(retain, key, alice));
+  expect(threads[1]).toBe(threads[0]);
+  expect(threads.at(-1)).not.toBe(threads[0]);
+});
+
+test('tasks run and time out while the process has no file descriptor to measure its memory', async () => {
+  const sandbox = workers();
+  const measure = vi.spyOn(process, 'memoryUsage');
+  onTestFinished(() => measure.mockRestore());
+  const running = sandbox.run(spin, null, { ...alice, timeoutMs: 200 });
+  measure.mockImplementation(() => {
+    throw new Error('EMFILE: too many open files, uv_resident_set_memory');
+  });
+  await expect(running).rejects.toMatchObject({ code: 'TIMEOUT' });
+  expect(await sandbox.run(echo, 1, alice)).toBe(1);
+});
+
+test('time in which the process does not run does not count', async () => {
+  const sandbox = workers();
+  await sandbox.run(stall, 0, alice);
+  const before = process.cpuUsage();
+  const outcome = await sandbox.run(stall, 400, { ...alice, timeoutMs: 200 }).catch(() => 'terminated');
+  const { user, system } = process.cpuUsage(before);
+  // The test runner's own threads may have used that much.
+  if (user + system < 200_000) expect(outcome).toBe('timed-out');
+});
+
+test('an owner with endless tasks occupies one thread and fills only its own queue', async () => {
+  const sandbox = workers({ threads: 2, maxQueuedPerOwner: 3, maxQueued: 3 });
+  const endless = Promise.allSettled([1, 2, 3].map(() => sandbox.run(stall, NEVER_MS, mallory)));
+  await expect(sandbox.run(echo, 1, mallory)).rejects.toMatchObject({ code: 'QUEUE_FULL' });
+  expect(await sandbox.run(echo, 1, alice)).toBe(1);
+  await sandbox.close();
+  expect(await endless).toMatchObject(Array(3).fill({ reason: { code: 'EXECUTOR_CLOSED' } }));
+});
+
+test('owners take turns', async () => {
+  const sandbox = workers({ threads: 1 });
+  const order: unknown[] = [];
+  const run = async (owner: string) => order.push(await sandbox.run(echo, owner, { owner }));
+  await Promise.all([...'aaabbc'].map(run));
+  expect(order.join('')).toBe('abcaba');
+});
+
+test('a thread starts with the first task and ends when idle', async () => {
+  const sandbox = workers({ idleMs: 1 });
+  expect(sandbox.threadCount).toBe(0);
+  await sandbox.run(echo, 1, alice);
+  expect(sandbox.threadCount).toBe(1);
+  await expect.poll(() => sandbox.threadCount).toBe(0);
+});
+
+test('the cache evicts the least recently used entries by size', () => {
+  const cache = new TaskCache(25_000);
+  const created: string[] = [];
+  for (const key of 'abacab')
+    cache.get(
+      key.padStart(20_000),
+      () => created.push(key),
+      () => 10_000,
+    );
+  expect(created.join('')).toBe('abcb');
+});

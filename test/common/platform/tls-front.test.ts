@@ -1,0 +1,64 @@
+import { type AddressInfo, createServer, type Socket } from 'node:net';
+import { Duplex } from 'node:stream';
+import { connect } from 'node:tls';
+import { expect, onTestFinished, test } from 'vitest';
+import { SimulatedClock } from '../../../src/common/platform/clock.ts';
+import type { ListenerTls } from '../../../src/common/platform/network/tls-front.ts';
+import { TlsFront } from '../../../src/common/platform/network/tls-front.ts';
+import { authority } from '../../support/certificates.ts';
+
+const { cert, key } = authority().issue({ CN: 'broker' });
+const tls: ListenerTls = { cert, key, minVersion: 'TLSv1.2', maxVersion: 'TLSv1.3', clientAuth: 'none' };
+
+/** A connection that was accepted, between ends of the test's choice, on which nothing comes. */
+function accepted(ends: { remotePort: number }): Socket {
+  const silent = new Duplex({ read() {}, write: (_chunk, _encoding, done) => done() });
+  return Object.assign(silent, { remoteAddress: '10.0.0.1', localAddress: '10.0.0.2', ...ends }) as unknown as Socket;
+}
+
+test('a connection that reuses the ports of a closing one has a handshake of its own', async () => {
+  const clock = new SimulatedClock();
+  const front = new TlsFront(tls, clock);
+  const told: string[] = [];
+  const begin = (socket: Socket, name: string): void =>
+    front.begin(socket, { done: () => {}, failed: (reason) => void told.push(`${name}: ${reason}`) });
+  const first = accepted({ remotePort: 5000 });
+  begin(first, 'first');
+  await clock.advance(6_000);
+  begin(accepted({ remotePort: 5000 }), 'second');
+  first.destroy();
+  await new Promise(setImmediate);
+  expect(told).toEqual(['first: the client hung up']);
+  await clock.advance(9_999);
+  expect(told).toHaveLength(1);
+  await clock.advance(1);
+  expect(told).toEqual(['first: the client hung up', 'second: it was not done within 10000 ms']);
+});
+
+test('stalled handshakes do not prevent connections from other addresses', async () => {
+  const front = new TlsFront(tls, new SimulatedClock(), 3);
+  const told: string[] = [];
+  const standing = Array.from({ length: 3 }, (_, index) => accepted({ remotePort: 5000 + index }));
+  for (const socket of standing) {
+    front.begin(socket, { done: () => {}, failed: (reason) => void told.push(`${socket.remotePort}: ${reason}`) });
+  }
+  const server = createServer((socket) =>
+    front.begin(socket, {
+      done: (secured) => void secured.end('served'),
+      failed: (reason) => void told.push(reason),
+    }),
+  );
+  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+  onTestFinished(() => void server.close());
+  const { port } = server.address() as AddressInfo;
+  const served = await new Promise<string>((resolve, reject) => {
+    const client = connect({ host: '127.0.0.1', port, rejectUnauthorized: false });
+    client.on('data', (text) => resolve(text.toString()));
+    client.on('error', reject);
+    onTestFinished(() => void client.destroy());
+  });
+  expect(served).toBe('served');
+  expect(standing.map(({ destroyed }) => destroyed)).toEqual([true, false, false]);
+  expect(told).toEqual(['5000: 3 are under way, and it was the oldest of the address with most']);
+  front.stop();
+});

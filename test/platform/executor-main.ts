@@ -1,7 +1,0 @@
-/** A program that has one job done and then nothing more to do. */
-import { WorkerExecutor } from '../../src/platform/workers/worker-executor.ts';
-import { NEVER_MS } from '../support/timeouts.ts';
-import { double, errors } from './executor-jobs.ts';
-
-const executor = new WorkerExecutor({ file: process.argv[2]!, errors, idleMs: NEVER_MS });
-void executor.run(double, 21).then((answer) => console.log(answer));

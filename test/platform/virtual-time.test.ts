@@ -1,9 +1,0 @@
-import { expect, it } from 'vitest';
-import { VirtualTime } from '../../src/platform/simulation/virtual-time.ts';
-
-it('ends a simulation whose time stands still', async () => {
-  const time = new VirtualTime();
-  const again = (): void => time.nextTurn(again);
-  time.after(5, again);
-  await expect(time.advance(10)).rejects.toThrow('time stands still at 5 ms');
-});

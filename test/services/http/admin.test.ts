@@ -1,0 +1,264 @@
+/** Changing things over HTTP: configs, partitions, messages, users, ACLs and quotas. Clusters are in `cluster.test.ts`. */
+import { describe, expect, test } from 'vitest';
+import { AclOperation, CLUSTER_NAME, ResourceType } from '../../../src/broker/metadata/image/acls.ts';
+import * as api from '../../support/apis.ts';
+import { ALICE, allowAlice, BOB, basic, sharedSasl, WITH_ACLS } from './logins.ts';
+import { sharedHttp, type TestHttp } from './support.ts';
+
+const startHttp = sharedHttp();
+const startSasl = sharedSasl();
+
+async function withTopic(configs: object = {}): Promise<TestHttp> {
+  const http = await startHttp();
+  await http.call('POST', '/topics', { name: 't', partitions: 2, configs });
+  const records = [0, 0, 0, 1].map((partition) => ({ partition, key: 'k', value: 'x' }));
+  await http.call('POST', '/produce', { topic: 't', records });
+  return http;
+}
+
+async function configOf({ call }: TestHttp, owner: string, name: string) {
+  return (await call('GET', `${owner}/configs`)).body.configs.find((each: { name: string }) => each.name === name);
+}
+
+function as(authorization: string, { url }: TestHttp) {
+  return async (method: string, path: string, body?: object) => {
+    const headers = { authorization, 'content-type': 'application/json' };
+    const answer = await fetch(`${url}${path}`, { method, headers, body: JSON.stringify(body) ?? null });
+    const text = await answer.text();
+    return { status: answer.status, body: text === '' ? undefined : JSON.parse(text) };
+  };
+}
+
+describe('configs', () => {
+  test('of a topic have their source, unit, choices and explanation', async () => {
+    const http = await withTopic({ 'segment.bytes': '100 MB' });
+    expect(await configOf(http, '/topics/t', 'segment.bytes')).toMatchObject({
+      ...{ value: '104857600', source: 'topic', isSet: true, inherited: '1073741824', unit: 'bytes' },
+      explanation: expect.stringContaining('files'),
+    });
+    const policy = {
+      value: 'delete',
+      source: 'default',
+      isSet: false,
+      choices: ['compact', 'delete', 'compact,delete'],
+    };
+    expect(await configOf(http, '/topics/t', 'cleanup.policy')).toMatchObject(policy);
+    expect(await configOf(http, '/topics/t', 'remote.storage.enable')).toMatchObject({ hasEffect: true });
+  });
+
+  test('are previewed, changed and removed', async () => {
+    const { call } = await withTopic();
+    const change = async (value: unknown, preview?: boolean) =>
+      (await call('PATCH', '/topics/t/configs', { configs: { 'retention.ms': value }, preview })).body;
+    const own = async () => (await call('GET', '/topics/t')).body.configs;
+    const configs = [{ name: 'retention.ms', from: '604800000', to: '129600000' }];
+    expect(await change('1.5 days', true)).toEqual({ configs, changed: false });
+    expect(await own()).toEqual({});
+    expect(await change('36h')).toEqual({ configs, changed: true });
+    expect(await own()).toEqual({ 'retention.ms': '129600000' });
+    // The default is `log.retention.hours=168`.
+    expect((await change(null)).configs).toEqual([{ name: 'retention.ms', from: '129600000', to: '604800000' }]);
+    expect(await own()).toEqual({});
+  });
+
+  test('of a broker override those of all brokers, which topics inherit', async () => {
+    const http = await withTopic();
+    const set = (id: string, value: string) =>
+      http.call('PATCH', `/cluster/brokers/${id}/configs`, { configs: { 'log.retention.ms': value } });
+    const seen = (id: string) => configOf(http, `/cluster/brokers/${id}`, 'log.retention.ms');
+    expect(await seen('default')).toMatchObject({ value: '604800000', isSet: false });
+    await set('default', '2 s');
+    expect(await configOf(http, '/topics/t', 'retention.ms')).toMatchObject({ value: '2000', source: 'all brokers' });
+    await set('1', '3 s');
+    expect(await seen('1')).toMatchObject({ value: '3000', source: 'broker', isSet: true, inherited: '2000' });
+    expect(await seen('default')).toMatchObject({ value: '2000', isSet: true, inherited: '604800000' });
+    expect(await configOf(http, '/cluster/brokers/1', 'node.id')).toMatchObject({ isReadOnly: true });
+    expect(await configOf(http, '/cluster/brokers/default', 'node.id')).toBeUndefined();
+  });
+});
+
+test.each<[string, string, object | undefined, number, RegExp]>([
+  ['PATCH', '/topics/t/configs', { configs: { 'retention.sm': 1 } }, 400, /Did you mean retention\.ms/],
+  ['PATCH', '/topics/t/configs', { configs: { 'retention.ms': '7 GB' }, preview: true }, 400, /7 GB/],
+  ['PATCH', '/topics/none/configs', { configs: { 'retention.ms': 1 } }, 404, /none|topic/],
+  [
+    'PATCH',
+    '/cluster/brokers/1/configs',
+    { configs: { 'log.retention.sm': 1 } },
+    400,
+    /Did you mean log\.retention\.ms/,
+  ],
+  ['PATCH', '/cluster/brokers/1/configs', { configs: { 'node.id': 2 } }, 400, /node\.id/],
+  ['GET', '/cluster/brokers/9/configs', undefined, 404, /no live broker 9/],
+  ['PATCH', '/topics/t', { partitions: 1 }, 400, /2 partition/],
+  ['PATCH', '/topics/t', { partitions: 3, replicationFactor: 1 }, 400, /replicationFactor/],
+  ['PATCH', '/topics', { topics: ['t'], partitions: 3, replicationFactor: 2 }, 400, /2 replicas need as many brokers/],
+  ['POST', '/cluster/moves', { partitions: [{ topic: 't', partition: 0, replicas: [7] }] }, 400, /no live broker 7/],
+  ['POST', '/cluster/moves', { partitions: [{ topic: 't', partition: 2, replicas: [1] }] }, 404, /no partition t-2/],
+  ['DELETE', '/topics/t/messages?before=1', undefined, 400, /needs a partition/],
+  ['DELETE', '/topics/t/messages?partiton=1', undefined, 400, /did you mean partition/],
+  ['POST', '/cluster/elections', { unclean: true }, 400, /needs a topic/],
+  ['POST', '/cluster/balance', { throttle: 'fast' }, 400, /such as 50MB/],
+  ['POST', '/cluster/moves', { partitions: [{ topic: 't', partition: 0, replicas: [7] }] }, 400, /no live broker 7/],
+  ['POST', '/cluster/nodes/1/removal', {}, 400, /only controller/],
+  ['POST', '/cluster/nodes/7/replacement', {}, 404, /no node 7/],
+  ['PUT', '/cluster/controllers/1', { isVoter: false }, 400, /only controller/],
+  ['PATCH', '/cluster/features', { release: '9.9' }, 400, /Unknown release/],
+  ['PATCH', '/topics', { topics: ['t', 'x*'], partitions: 3 }, 404, /no topic matches x\*/],
+  ['PATCH', '/topics', { topics: ['t*'], partitions: 3, configs: { 'retention.ms': 'soon' } }, 400, /soon/],
+  ['DELETE', '/users/nobody', undefined, 404, /no user nobody/],
+  ['DELETE', '/acls?principal=User:alice', undefined, 400, /lacks/],
+  ['PATCH', '/quotas', { values: { producer_byte_rate: 1 } }, 400, /owner/],
+  ['PATCH', '/quotas', { user: 'a', values: { producer_byte_rate: 'fast' } }, 400, /not a number/],
+])('%s %s with %j is refused, and changes nothing', async (method, path, body, status, detail) => {
+  const { call } = await withTopic();
+  const before = (await call('GET', '/topics/t')).body;
+  expect((await call(method, path, body)).body).toMatchObject({ status, detail: expect.stringMatching(detail) });
+  expect((await call('GET', '/topics/t')).body).toEqual(before);
+});
+
+test('a topic gets more partitions', async () => {
+  const { call } = await withTopic();
+  expect((await call('PATCH', '/topics/t', { partitions: 5 })).status).toBe(204);
+  expect((await call('GET', '/topics/t')).body.partitions).toHaveLength(5);
+});
+
+test('a partition or a topic is emptied, and goes on with its next offset', async () => {
+  const { call } = await withTopic();
+  const empty = async (query: string) => (await call('DELETE', `/topics/t/messages${query}`)).body.partitions;
+  const left = async () => (await call('GET', '/consume?topic=t')).body.messages.length;
+  expect(await empty('?partition=0&before=2')).toEqual([{ partition: 0, earliest: 2 }]);
+  expect(await left()).toBe(2);
+  expect(await empty('')).toMatchObject([{ earliest: 3 }, { earliest: 1 }]);
+  expect(await left()).toBe(0);
+  await call('PATCH', '/topics/t/configs', { configs: { 'cleanup.policy': 'compact' } });
+  expect((await call('DELETE', '/topics/t/messages')).body.detail).toContain('compact,delete');
+});
+
+test('quotas are stored as Kafka clients see them', async () => {
+  const http = await startHttp();
+  const change = (values: object) => http.call('PATCH', '/quotas', { user: '<default>', clientId: 'app', values });
+  await change({ producer_byte_rate: '1 MB', request_percentage: 50 });
+  await change({ request_percentage: null });
+  expect((await http.call('GET', '/quotas')).body).toEqual({
+    quotas: [{ user: '<default>', clientId: 'app', values: { producer_byte_rate: 1_048_576 } }],
+  });
+  const { entries } = await (await http.connect()).request(api.describeClientQuotas, 1, { components: [] });
+  expect(entries?.[0]?.entity).toContainEqual({ entityType: 'user', entityName: null });
+});
+
+test('without an authorizer, ACLs are said not to be enforced', async () => {
+  const http = await startHttp();
+  expect((await http.call('GET', '/acls')).body).toEqual({ acls: [], isEnforced: false });
+});
+
+describe('with logins and ACLs', () => {
+  test('a user is made, is given a right, and loses both', async () => {
+    const http = await startSasl(WITH_ACLS);
+    const [admin, carol] = [as(BOB, http), as(basic('carol', 'secret'), http)];
+    await admin('POST', '/topics', { name: 't' });
+    expect((await admin('PUT', '/users/carol', { password: 'secret' })).status).toBe(204);
+    expect((await admin('GET', '/users')).body.users).toMatchObject([{ name: 'carol', credentials: [{}, {}] }]);
+    const read = async () => (await carol('GET', '/consume?topic=t')).status;
+    expect(await read()).toBe(403);
+    const acl = { principal: 'User:carol', operation: 'read', resource: 'topic', name: 't' };
+    await admin('POST', '/acls', { acls: [acl, { ...acl, pattern: 'prefixed', name: 'x' }] });
+    expect(await read()).toBe(200);
+    const remove = async () => (await admin('DELETE', `/acls?${new URLSearchParams(acl)}`)).status;
+    expect([await remove(), await remove(), await read()]).toEqual([204, 404, 403]);
+    const left = { ...acl, pattern: 'prefixed', name: 'x', permission: 'allow', host: '*' };
+    expect((await admin('GET', '/acls')).body).toEqual({ acls: [left], isEnforced: true });
+    await admin('DELETE', '/users/carol');
+    expect(await read()).toBe(401);
+  });
+
+  test('a user who may describe the cluster gets previews, and starts nothing', async () => {
+    const http = await startSasl(WITH_ACLS);
+    await allowAlice(http, [[ResourceType.CLUSTER, CLUSTER_NAME, AclOperation.DESCRIBE]]);
+    const alice = as(ALICE, http);
+    expect((await alice('POST', '/cluster/elections', { preview: true })).status).toBe(200);
+    expect((await alice('POST', '/cluster/balance', {})).status).toBe(403);
+    expect((await alice('DELETE', '/cluster/operation')).status).toBe(403);
+  });
+
+  test('an operation stops when the login that started it ends', async () => {
+    const http = await startSasl();
+    const [admin, carol] = [as(BOB, http), as(basic('carol', 'secret'), http)];
+    const last = async () => (await admin('GET', '/cluster/operation')).body.operation;
+    await admin('PUT', '/users/carol', { password: 'secret' });
+    expect((await carol('POST', '/cluster/balance', { sampleMs: 30_000 })).status).toBe(202);
+    await admin('DELETE', '/users/carol');
+    await expect.poll(last).toMatchObject({ state: 'stopped', error: expect.stringContaining('no longer valid') });
+  });
+
+  test('each operation needs the permission that it needs in Kafka', async () => {
+    const http = await startSasl(WITH_ACLS);
+    await as(BOB, http)('POST', '/topics', { name: 't' });
+    await allowAlice(http, [[ResourceType.TOPIC, 't', AclOperation.READ]]);
+    const acl = { principal: 'User:dora', operation: 'read', resource: 'topic', name: 't' };
+    const requests: [string, string, object?][] = [
+      ['GET', '/cluster'],
+      ['GET', '/cluster/history'],
+      ['POST', '/cluster/elections', {}],
+      ...['operation', 'moves', 'throttles', 'controllers', 'features'].map((path): [string, string] => [
+        'GET',
+        `/cluster/${path}`,
+      ]),
+      ['DELETE', '/cluster/operation'],
+      ['POST', '/cluster/balance', { preview: true }],
+      ['POST', '/cluster/moves', { partitions: [{ topic: 't', partition: 0, replicas: [1] }], preview: true }],
+      ['POST', '/cluster/moves/cancel', {}],
+      ['PUT', '/cluster/throttles', { throttle: '1GB' }],
+      ['POST', '/cluster/throttles/remove', {}],
+      ['PUT', '/cluster/controllers/1', { isVoter: true }],
+      ['PATCH', '/cluster/features', {}],
+      ['PATCH', '/topics', { topics: ['t*'], configs: { 'retention.ms': 2000 } }],
+      ['GET', '/topics/t/configs'],
+      ['PATCH', '/topics/t/configs', { configs: { 'retention.ms': 1000 } }],
+      ['GET', '/cluster/brokers/1/configs'],
+      ['PATCH', '/cluster/brokers/default/configs', { configs: { 'log.retention.ms': 1000 } }],
+      ['PATCH', '/topics/t', { partitions: 2 }],
+      ['PATCH', '/topics', { topics: ['t'], replicationFactor: 1, preview: true }],
+      ['DELETE', '/topics/t/messages'],
+      ['GET', '/users'],
+      ['PUT', '/users/dora', { password: 'x' }],
+      ['DELETE', '/users/dora'],
+      ['GET', '/acls'],
+      ['POST', '/acls', { acls: [acl] }],
+      ['DELETE', `/acls?${new URLSearchParams(acl)}`],
+      ['GET', '/quotas'],
+      ['PATCH', '/quotas', { user: 'dora', values: { producer_byte_rate: 1 } }],
+    ];
+    for (const request of requests) expect((await as(ALICE, http)(...request)).status, request.join()).toBe(403);
+    await allowAlice(http, [
+      [ResourceType.TOPIC, 't', AclOperation.ALL],
+      [ResourceType.CLUSTER, CLUSTER_NAME, AclOperation.ALL],
+    ]);
+    for (const request of requests) {
+      expect((await as(ALICE, http)(...request)).status, request.join()).toBeLessThan(300);
+    }
+  });
+});
+
+test('a broker reports its history only to a request that names it', async () => {
+  const client = await (await startHttp()).connect();
+  const describe = async (configurationKeys: string[] | null) => {
+    const resources = [{ resourceType: 4, resourceName: '1', configurationKeys }];
+    const { results } = await client.request(api.describeConfigs, 4, { resources });
+    return results[0]!.configs.filter(({ name }) => name.startsWith('samsa.report'));
+  };
+  expect(await describe(null)).toEqual([]);
+  const [report] = await describe(['samsa.report.history']);
+  expect(JSON.parse(report!.value!)).toMatchObject({ intervalMs: 10_000 });
+});
+
+test('internal topics cannot grow, be emptied or be deleted', async () => {
+  const http = await startHttp();
+  expect((await http.call('POST', '/transaction', { records: [{ topic: 't' }] })).status).toBe(200);
+  const answers = [
+    await http.call('PATCH', '/topics/__transaction_state', { partitions: 60 }),
+    await http.call('DELETE', '/topics/__transaction_state/messages'),
+    await http.call('DELETE', '/topics/__transaction_state'),
+  ];
+  for (const { status, body } of answers) expect(`${status} ${body.detail}`).toMatch(/^400 .*is a system topic/);
+});

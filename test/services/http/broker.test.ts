@@ -1,0 +1,106 @@
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import packageJson from '../../../package.json' with { type: 'json' };
+import { AclOperation, CLUSTER_NAME, ResourceType } from '../../../src/broker/metadata/image/acls.ts';
+import { TimeHistogram } from '../../../src/broker/node/metrics/time-histogram.ts';
+import { Traffic } from '../../../src/broker/replication/traffic.ts';
+import { SimulatedClock } from '../../../src/common/platform/clock.ts';
+import { startBroker } from '../../../src/index.ts';
+import { History } from '../../../src/services/http/observability/history.ts';
+import { HTTP_NEVER_MS, NEVER_MS, POLL_TIMEOUT_MS } from '../../support/timeouts.ts';
+import { ALICE, allowAlice, ask, startSasl, WITH_ACLS } from './logins.ts';
+import { LONG_WAITS, sharedHttp } from './support.ts';
+
+const startHttp = sharedHttp();
+
+test('GET /broker has its addresses and disks', async () => {
+  const { call, port, httpPort, directory, broker } = await startHttp();
+  await call('POST', '/topics', { name: 't', partitions: 2 });
+  await call('POST', '/produce', { topic: 't', value: 'x' });
+  const { status, body } = await call('GET', '/broker');
+  expect(status).toBe(200);
+  expect(body).toMatchObject({
+    id: 1,
+    clusterId: broker.clusterId,
+    version: packageJson.version,
+    roles: ['broker', 'controller'],
+    listeners: [{ name: 'PLAINTEXT', protocol: 'PLAINTEXT', address: `127.0.0.1:${port}` }],
+    http: [`http://127.0.0.1:${httpPort}`],
+    // A batch has a head of 61 bytes, and this record has 8.
+    logDirs: [{ path: directory, usedBytes: 61 + 8, partitions: 2, error: null }],
+  });
+  expect(Math.abs(body.startedMs - Date.now())).toBeLessThan(600_000);
+  const [{ totalBytes, usableBytes }] = body.logDirs;
+  expect(totalBytes).toBeGreaterThanOrEqual(usableBytes);
+  expect(usableBytes).toBeGreaterThan(0);
+});
+
+describe('the history', () => {
+  test('has rates and times for each ten seconds of the last hour', async () => {
+    const clock = new SimulatedClock(0);
+    const [traffic, produceTimes, fetchTimes] = [new Traffic(), new TimeHistogram(), new TimeHistogram()];
+    const history = new History({ traffic, produceTimes, fetchTimes }, clock);
+    expect(history.columns()).toMatchObject({ intervalMs: 10_000, seconds: [], messagesIn: [] });
+    Object.assign(traffic, { messagesIn: 50, bytesIn: 1000, bytesOut: 20 });
+    // 98 of 100 took up to 1 ms, and the others up to 100 ms.
+    for (let at = 0; at < 98; at++) produceTimes.took(0.9);
+    for (let at = 0; at < 2; at++) produceTimes.took(90);
+    await clock.advance(10_000);
+    traffic.messagesIn += 10;
+    await clock.advance(10_000);
+    expect(history.columns()).toMatchObject({
+      ...{ seconds: [10, 20], messagesIn: [5, 1], bytesIn: [100, 0], bytesOut: [2, 0] },
+      // The slowest but one is in the middle of the bucket from 50 to 100 ms.
+      ...{ produceMs: [75, null], fetchMs: [null, null] },
+    });
+    await clock.advance(3_600_000);
+    const columns = Object.values(history.columns()).filter((column) => Array.isArray(column));
+    expect(columns.map(({ length }) => length)).toEqual(Array(8).fill(360));
+    expect(history.columns().seconds.at(-1)).toBe(3_620);
+    history.close();
+    await clock.advance(60_000);
+    expect(history.columns().seconds.at(-1)).toBe(3_620);
+  });
+
+  test('goes on while the process has no file descriptor to measure its memory', async () => {
+    const clock = new SimulatedClock(0);
+    const activity = { traffic: new Traffic(), produceTimes: new TimeHistogram(), fetchTimes: new TimeHistogram() };
+    const history = new History(activity, clock);
+    const measure = vi.spyOn(process.memoryUsage, 'rss').mockImplementation(() => {
+      throw new Error('EMFILE: too many open files, uv_resident_set_memory');
+    });
+    onTestFinished(() => measure.mockRestore());
+    await clock.advance(10_000);
+    expect(history.columns()).toMatchObject({ seconds: [10], residentBytes: [0] });
+  });
+
+  test('leaves out the time that fetches wait for messages', async () => {
+    const configs = { 'http.listeners': 'http://127.0.0.1:0', 'samsa.fetch.max.wait.ms': NEVER_MS, ...LONG_WAITS };
+    const broker = await startBroker({ configs, topics: { t: 1 } });
+    onTestFinished(() => broker.close());
+    const get = async (path: string) => (await fetch(`${broker.httpUrl}${path}`)).text();
+    const waiting = get(`/consume?topic=t&wait=${HTTP_NEVER_MS}`);
+    const isWaiting = async () => /purgatorysize\{delayedoperation="Fetch"\} 1$/m.test(await get('/metrics'));
+    await broker.waitFor(isWaiting, POLL_TIMEOUT_MS);
+    await broker.clock.advance(180_000);
+    await broker.produce('t', { value: 'x' });
+    expect(JSON.parse(await waiting).messages).toHaveLength(1);
+    await broker.clock.advance(10_000);
+    const { messagesIn, produceMs, fetchMs } = JSON.parse(await get('/broker/history'));
+    for (const column of [messagesIn, produceMs, fetchMs]) {
+      const highest = Math.max(...column);
+      expect(highest).toBeGreaterThan(0);
+      expect(highest).toBeLessThan(100_000);
+    }
+  });
+});
+
+test('both need DESCRIBE on the cluster where ACLs are enforced', async () => {
+  const http = await startSasl(WITH_ACLS);
+  const seen = async () => {
+    const answers = await Promise.all(['/broker', '/broker/history'].map((path) => ask(http, path, ALICE)));
+    return answers.map(({ status, body }) => [status, body.error]);
+  };
+  expect(await seen()).toEqual(Array(2).fill([403, 'CLUSTER_AUTHORIZATION_FAILED']));
+  await allowAlice(http, [[ResourceType.CLUSTER, CLUSTER_NAME, AclOperation.DESCRIBE]]);
+  expect(await seen()).toEqual(Array(2).fill([200, undefined]));
+});

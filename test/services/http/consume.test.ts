@@ -1,0 +1,199 @@
+/** `/consume` beyond reading from an offset on: the newest messages, times, and searches. */
+import { describe, expect, test } from 'vitest';
+import { SystemClock } from '../../../src/common/platform/clock.ts';
+import { HTTP_NEVER_MS } from '../../support/timeouts.ts';
+import { LONG_WAITS, sharedHttp, type TestHttp } from './support.ts';
+
+// Searches end after half a second (`search.test.ts`). Here they take no time.
+const startHttp = sharedHttp({ clock: Object.assign(new SystemClock(), { monotonic: () => 0 }) });
+
+interface Shown {
+  readonly partition: number;
+  readonly offset: number;
+  readonly value: string;
+}
+
+/** Reads with `query` until there is no more. Returns the values of each answer. */
+async function pages({ call }: TestHttp, query: string): Promise<string[][]> {
+  const found: string[][] = [];
+  const parameters = new URLSearchParams(`topic=t&${query}`);
+  for (;;) {
+    const { status, body } = await call('GET', `/consume?${parameters}`);
+    expect(status).toBe(200);
+    found.push(body.messages.map(({ value }: Shown) => value));
+    if (!body.more) return found;
+    if (parameters.get('order') !== 'newest') parameters.delete('since');
+    parameters.set('offset', body.next.offset);
+  }
+}
+
+async function produce({ call }: TestHttp, records: readonly object[]): Promise<void> {
+  expect((await call('POST', '/produce', { topic: 't', records })).status).toBe(200);
+}
+
+const numbers = (count: number, from = 0): string[] => Array.from({ length: count }, (_, at) => `${from + at}`);
+
+describe('order=newest', () => {
+  test('begins with the newest messages, and next continues with older ones', async () => {
+    const http = await startHttp();
+    await http.call('POST', '/topics', { name: 't', partitions: 1 });
+    expect(await pages(http, 'order=newest')).toEqual([[]]);
+    await produce(
+      http,
+      numbers(10).map((value) => ({ value })),
+    );
+    const expected = [
+      ['9', '8', '7', '6'],
+      ['5', '4', '3', '2'],
+      ['1', '0'],
+    ];
+    expect(await pages(http, 'order=newest&max=4')).toEqual(expected);
+    expect(await pages(http, 'order=newest&max=4&partition=0')).toEqual(expected);
+    expect(await pages(http, 'order=newest&max=5')).toEqual([
+      ['9', '8', '7', '6', '5'],
+      ['4', '3', '2', '1', '0'],
+    ]);
+    expect(await pages(http, 'order=newest&offset=3')).toEqual([['2', '1', '0']]);
+    expect(await pages(http, 'order=newest&offset=0')).toEqual([[]]);
+    // There is nothing between the end and this offset.
+    expect(await pages(http, 'order=newest&max=4&offset=1000')).toEqual(expected);
+  });
+
+  test('merges partitions by timestamp, and keeps the order within each', async () => {
+    const http = await startHttp();
+    await http.call('POST', '/topics', { name: 't', partitions: 3 });
+    const at = (partition: number, ...times: number[]) =>
+      times.map((timestamp) => ({ partition, timestamp, value: `${partition}@${timestamp}` }));
+    await produce(http, [...at(0, 10, 40, 70), ...at(1, 60, 20, 50), ...at(2, 30)]);
+    const expected = ['0@70', '1@50', '0@40', '2@30', '1@20', '1@60', '0@10'];
+    expect(await pages(http, 'order=newest')).toEqual([expected]);
+    expect((await pages(http, 'order=newest&max=1')).flat()).toEqual(expected);
+    expect((await pages(http, 'order=newest&max=3')).flat()).toEqual(expected);
+  });
+
+  test('reads past transactions that were aborted, and past markers', async () => {
+    const http = await startHttp();
+    await http.call('POST', '/topics', { name: 't', partitions: 1 });
+    await produce(http, [{ value: 'first' }]);
+    for (const value of ['a', 'b']) {
+      const records = [{ topic: 't', value }];
+      expect((await http.call('POST', '/transaction', { records })).status).toBe(200);
+    }
+    // Offsets: first, a, marker, b, marker.
+    expect(await pages(http, 'order=newest&max=1')).toEqual([['b'], ['a'], ['first']]);
+    expect(await pages(http, 'max=1')).toEqual([['first'], ['a'], ['b']]);
+  });
+});
+
+describe('since', () => {
+  test('begins with the first message of that time or later', async () => {
+    const http = await startHttp();
+    await http.call('POST', '/topics', { name: 't', partitions: 2 });
+    const records = [1000, 2000, 3000, 4000].map((timestamp) => ({ partition: 0, timestamp, value: `${timestamp}` }));
+    await produce(http, [...records, { partition: 1, timestamp: 500, value: 'old' }]);
+    const since = (time: string) => pages(http, `since=${time}`);
+    expect(await since('2001')).toEqual([['3000', '4000']]);
+    expect(await since('1970-01-01T00:00:04Z')).toEqual([['4000']]);
+    expect(await since('4001')).toEqual([[]]);
+    expect(await since('5m')).toEqual([[]]);
+    expect((await since('0')).flat()).toHaveLength(5);
+  });
+});
+
+test('a range of time is read in either order, in pages, and searched', async () => {
+  const http = await startHttp();
+  await http.call('POST', '/topics', { name: 't', partitions: 3 });
+  const times = [1000, 2000, 3000, 4000, 5000, 6000];
+  await produce(http, [
+    ...times.map((timestamp, at) => ({ partition: at % 2, timestamp, value: `at ${timestamp}` })),
+    { partition: 2, timestamp: 500, value: 'old' },
+  ]);
+  const read = async (query: string) => (await pages(http, query)).flat();
+  const range = ['at 2000', 'at 3000', 'at 4000'];
+  for (const more of ['', '&max=1', '&search=at', '&search=at&max=2']) {
+    expect((await read(`since=2000&until=5000${more}`)).sort(), more).toEqual(range);
+    expect(await read(`order=newest&since=2000&until=5000${more}`), more).toEqual(range.toReversed());
+  }
+  expect(await read('since=6000&until=9000')).toEqual(['at 6000']);
+  for (const order of ['oldest', 'newest']) {
+    expect(await read(`order=${order}&since=5000&until=2000`)).toEqual([]);
+    expect(await read(`order=${order}&until=3000&search=6000`)).toEqual([]);
+  }
+});
+
+describe('search', () => {
+  test('finds text in keys, values and headers, in letters of either case', async () => {
+    const http = await startHttp();
+    await http.call('POST', '/topics', { name: 't', partitions: 1 });
+    await produce(http, [
+      { value: 'value with Größe' },
+      { key: 'KEY 42', value: 'key' },
+      { headers: { trace: 'AbC' }, value: 'header value' },
+      { headers: { Weight: null }, value: 'header name' },
+      { value: { base64: Buffer.from([0xff, 0x00, ...Buffer.from('binary'), 0xfe]).toString('base64') } },
+      { key: null, value: null },
+      { value: '(.*)+$ \\u0041 %' },
+    ]);
+    const search = async (text: string) => {
+      const query = `/consume?topic=t&search=${encodeURIComponent(text)}`;
+      const { body } = await http.call('GET', query);
+      expect(body).toMatchObject({ more: false, searched: 7, next: { offset: '0:7' } });
+      return body.messages.map(({ offset }: Shown) => offset);
+    };
+    expect(await search('GRÖßE')).toEqual([0]);
+    expect(await search('größe')).toEqual([0]);
+    expect(await search('key 42')).toEqual([1]);
+    expect(await search('42')).toEqual([1]);
+    expect(await search('aBc')).toEqual([2]);
+    expect(await search('WEIGHT')).toEqual([3]);
+    expect(await search('Binary')).toEqual([4]);
+    expect(await search('(.*)+$')).toEqual([6]);
+    expect(await search('nowhere')).toEqual([]);
+  });
+
+  test.each(['oldest', 'newest'])('goes on where it ended, %s first', async (order) => {
+    const http = await startHttp();
+    await http.call('POST', '/topics', { name: 't', partitions: 2 });
+    const values = numbers(300);
+    await produce(
+      http,
+      values.map((value, at) => ({ value, partition: at % 2, timestamp: 1000 + at })),
+    );
+    const expected = values.filter((value) => value.includes('7'));
+    const found = await pages(http, `search=7&max=10&order=${order}`);
+    expect(found.length).toBeLessThan(8);
+    expect(found.every((page) => page.length <= 10)).toBe(true);
+    if (order === 'newest') expect(found.flat()).toEqual(expected.toReversed());
+    else expect(found.flat().sort()).toEqual(expected.sort());
+  });
+
+  test('waits for a first message with the text', async () => {
+    const http = await startHttp(LONG_WAITS);
+    await http.call('POST', '/topics', { name: 't', partitions: 1 });
+    const waiting = http.call('GET', `/consume?topic=t&search=wanted&wait=${HTTP_NEVER_MS}`);
+    await produce(http, [{ value: 'other' }]);
+    await produce(http, [{ value: 'Wanted' }]);
+    const { body } = await waiting;
+    expect(body.messages).toMatchObject([{ value: 'Wanted' }]);
+    expect(body.searched).toBe(2);
+  });
+});
+
+test.each([
+  'order=oldest&since=1&offset=0',
+  'since=1&group=g',
+  'since=soon',
+  'since=2026-13-45',
+  'until=soon',
+  'search=/(/',
+  'order=newest&group=g',
+  'order=newest&wait=1',
+  'order=best',
+  'search=',
+  'group=g&offset=0:1',
+])('%s is refused', async (query) => {
+  const { call } = await startHttp();
+  await call('POST', '/topics', { name: 't', partitions: 1 });
+  const { body } = await call('GET', `/consume?topic=t&${query}`);
+  expect(body).toMatchObject({ status: 400, error: 'INVALID_REQUEST' });
+});

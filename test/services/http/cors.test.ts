@@ -1,0 +1,92 @@
+/** Pages of another address: what browsers ask (the Fetch standard, CORS protocol), and what they are answered. */
+import { once } from 'node:events';
+import { expect, onTestFinished, test } from 'vitest';
+import { WebSocket } from 'ws';
+import { loadBrokerConfig } from '../../../src/broker/config/load-broker-config.ts';
+import { sharedHttp, type TestHttp } from './support.ts';
+
+const startHttp = sharedHttp();
+
+const PAGE = 'http://localhost:5173';
+const ALLOWED = { 'access.control.allow.origin': `http://127.0.0.1:3000,${PAGE}` };
+const USERS = {
+  'listener.name.http.sasl.enabled.mechanisms': 'PLAIN',
+  'listener.name.http.plain.sasl.jaas.config':
+    'org.apache.kafka.common.security.plain.PlainLoginModule required user_alice="secret";',
+};
+
+/** What a browser asks before a page may POST JSON. */
+function preflight({ url }: TestHttp, origin: string): Promise<Response> {
+  const headers = {
+    origin,
+    'access-control-request-method': 'POST',
+    'access-control-request-headers': 'authorization,content-type',
+  };
+  return fetch(`${url}/produce`, { method: 'OPTIONS', headers });
+}
+
+test('a page that is named may send JSON, also where it has to log in', async () => {
+  const http = await startHttp({ ...ALLOWED, ...USERS });
+  const answer = await preflight(http, PAGE);
+  expect(answer.status).toBe(204);
+  expect(Object.fromEntries(answer.headers)).toMatchObject({
+    'access-control-allow-origin': PAGE,
+    'access-control-allow-methods': expect.stringContaining('POST'),
+    'access-control-allow-headers': 'authorization,content-type',
+    'access-control-allow-credentials': 'true',
+    vary: 'origin',
+  });
+});
+
+test.each([
+  ['an answer', '/topics', 200],
+  ['a mistake', '/consume?topic=none', 404],
+  ['a path that is none', '/nowhere', 404],
+  ['the REST Proxy', '/v3/clusters', 200],
+  ['server-sent events', '/topics/there/stream', 200],
+])('it may read %s', async (_, path, status) => {
+  const http = await startHttp(ALLOWED);
+  await http.call('POST', '/topics', { name: 'there' });
+  const gone = new AbortController();
+  const answer = await fetch(`${http.url}${path}`, { headers: { origin: PAGE }, signal: gone.signal });
+  expect([answer.status, answer.headers.get('access-control-allow-origin')]).toEqual([status, PAGE]);
+  gone.abort();
+});
+
+test('it may read that a login is missing', async () => {
+  const { url } = await startHttp({ ...ALLOWED, ...USERS });
+  const answer = await fetch(`${url}/topics`, { headers: { origin: PAGE } });
+  expect([answer.status, answer.headers.get('access-control-allow-origin')]).toEqual([401, PAGE]);
+});
+
+test('an allowed origin can open WebSockets, others cannot', async () => {
+  const { url } = await startHttp(ALLOWED);
+  const address = `${url.replace('http:', 'ws:')}/topics/t/produce/ws`;
+  const own = new WebSocket(address, { origin: PAGE });
+  onTestFinished(() => own.terminate());
+  await once(own, 'open');
+  const [error] = await once(new WebSocket(address, { origin: 'http://localhost:5174' }), 'error');
+  expect(error.message).toBe('Unexpected server response: 403');
+});
+
+test.each([{}, ALLOWED])('other origins are refused with the name of the config: %j', async (settings) => {
+  const http = await startHttp(settings);
+  const answer = await preflight(http, 'http://evil.example');
+  expect([answer.status, answer.headers.get('access-control-allow-origin')]).toEqual([403, null]);
+  expect(((await answer.json()) as { detail: string }).detail).toContain('access.control.allow.origin');
+  const read = await fetch(`${http.url}/topics`, { headers: { origin: 'http://evil.example' } });
+  expect(read.headers.get('access-control-allow-origin')).toBeNull();
+});
+
+test('* allows every origin, but without credentials', async () => {
+  const http = await startHttp({ 'access.control.allow.origin': '*' });
+  const { headers } = await preflight(http, 'http://any.example');
+  expect(headers.get('access-control-allow-origin')).toBe('*');
+  expect(headers.get('access-control-allow-credentials')).toBeNull();
+});
+
+test.each(['localhost:5173', 'http://localhost:5173/', 'null', 'http://*.example.com'])('%s is no origin', (origin) => {
+  expect(() => loadBrokerConfig({ set: [`access.control.allow.origin=${origin}`] })).toThrow(
+    /^access.control.allow.origin: .* write http:\/\/host:port/,
+  );
+});

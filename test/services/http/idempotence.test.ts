@@ -1,0 +1,245 @@
+import { describe, expect, test } from 'vitest';
+import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
+import { produceRequest, type produceResponse } from '../../../protocol/schema/00-produce.ts';
+import type { Decoded } from '../../../protocol/schema/table.ts';
+import type { LocalClient } from '../../../src/client/local/local-client.ts';
+import { SimulatedClock } from '../../../src/common/platform/clock.ts';
+import { Idempotence } from '../../../src/services/http/idempotence.ts';
+import { sharedHttp, type TestHttp } from './support.ts';
+
+const startHttp = sharedHttp();
+
+interface Offsets {
+  readonly offsets: readonly { readonly partition: number; readonly offset: number }[];
+}
+
+const isProduce = (api: Parameters<LocalClient['request']>[0]) =>
+  Object.values(api).some(({ name }) => name === produceRequest.name);
+
+/** Has records of these partitions written, and answered as if no follower had taken them. */
+function leaveUnacknowledged(client: LocalClient, errors: ReadonlyMap<string, keyof typeof ErrorCode>): void {
+  const request = client.request.bind(client);
+  client.request = async (api, ...rest) => {
+    const answer = await request(api, ...rest);
+    if (!isProduce(api)) return answer;
+    for (const { name, partitionResponses } of (answer as unknown as Decoded<typeof produceResponse>).responses) {
+      for (const each of partitionResponses) {
+        const error = errors.get(`${name}-${each.index}`);
+        if (error !== undefined) Object.assign(each, { errorCode: ErrorCode[error] });
+      }
+    }
+    return answer;
+  };
+}
+
+const answer = (text: string) => async () => ({ answer: { status: 200, text } });
+
+describe('idempotence keys', () => {
+  test('are forgotten when their time is over', async () => {
+    const clock = new SimulatedClock();
+    const kept = new Idempotence({ maxBytes: 100_000, keepMs: 1000 }, clock);
+    await kept.once('k', {}, answer('first'));
+    await clock.advance(999);
+    expect((await kept.once('k', {}, answer('second'))).text).toBe('first');
+    await clock.advance(1);
+    expect((await kept.once('k', {}, answer('third'))).text).toBe('third');
+  });
+
+  test('are limited in memory: the oldest are removed', async () => {
+    const kept = new Idempotence({ maxBytes: 100_000, keepMs: 1000 }, new SimulatedClock());
+    for (let i = 0; i < 1000; i++) {
+      await kept.once(`k${i}`, {}, answer('x'.repeat(1000)));
+      expect(kept.bytes).toBeLessThanOrEqual(100_000);
+    }
+    expect((await kept.once('k999', {}, answer('again'))).isRepeat).toBe(true);
+    expect((await kept.once('k0', {}, answer('again'))).isRepeat).toBe(false);
+  });
+
+  test('of one client are not evicted by those of another', async () => {
+    const kept = new Idempotence({ maxBytes: 100_000, keepMs: 1000 }, new SimulatedClock());
+    await kept.once('mine', {}, answer('first'), 'User:alice');
+    for (let i = 0; i < 1000; i++) await kept.once(`k${i}`, {}, answer('x'.repeat(1000)), 'User:mallory');
+    expect((await kept.once('mine', {}, answer('second'), 'User:alice')).text).toBe('first');
+  });
+
+  test('of requests under way are kept, whatever their number; those of failed ones are not', async () => {
+    const kept = new Idempotence({ maxBytes: 0, keepMs: 1000 }, new SimulatedClock());
+    let resolve!: (outcome: { answer: { status: number; text: string } }) => void;
+    const promise = new Promise<{ answer: { status: number; text: string } }>((fulfil) => {
+      resolve = fulfil;
+    });
+    const first = kept.once('k', {}, () => promise);
+    const second = kept.once('k', {}, answer('another'));
+    resolve({ answer: { status: 207, text: 'one' } });
+    expect(await first).toEqual({ status: 207, text: 'one', isRepeat: false });
+    expect(await second).toEqual({ status: 207, text: 'one', isRepeat: true });
+    expect(kept.bytes).toBe(0);
+    await expect(kept.once('bad', {}, () => Promise.reject(new Error('no')))).rejects.toThrow('no');
+    expect(kept.bytes).toBe(0);
+  });
+});
+
+describe('Idempotency-Key', () => {
+  function produceWith(url: string, key: string, body: object, signal?: AbortSignal): Promise<Response> {
+    return fetch(`${url}/produce`, {
+      method: 'POST',
+      headers: { 'content-type': 'application/json', 'idempotency-key': key },
+      body: JSON.stringify(body),
+      ...(signal === undefined ? {} : { signal }),
+    });
+  }
+  const lengthOf = async ({ call }: { call: TestHttp['call'] }): Promise<number> =>
+    (await call('GET', '/topics/t')).body.partitions.reduce(
+      (sum: number, { latest }: { latest: number }): number => sum + latest,
+      0,
+    );
+
+  test('a repeat gets the first one’s answer, and nothing is appended twice', async () => {
+    const http = await startHttp();
+    await http.call('POST', '/topics', { name: 't', partitions: 1 });
+    const body = { topic: 't', records: [{ value: 'a' }, { value: 'b' }] };
+    // At once, and later.
+    const [first, second] = await Promise.all([produceWith(http.url, 'k1', body), produceWith(http.url, 'k1', body)]);
+    const third = await produceWith(http.url, 'k1', body);
+    const answers = await Promise.all([first!, second!, third].map((each) => each.json()));
+    expect(answers[1]).toEqual(answers[0]);
+    expect(answers[2]).toEqual(answers[0]);
+    expect(third.status).toBe(200);
+    expect(third.headers.get('idempotency-replayed')).toBe('true');
+    expect(third.headers.get('content-type')).toMatch(/^application\/json/);
+    expect(await lengthOf(http)).toBe(2);
+    await produceWith(http.url, 'k2', body);
+    expect(await lengthOf(http)).toBe(4);
+  });
+
+  test('a partly written request gets the same answer again', async () => {
+    const http = await startHttp();
+    await http.call('POST', '/topics', { name: 't', partitions: 1 });
+    const body = { topic: 't', records: [{ value: 'a' }, { value: 'b', partition: 7 }] };
+    const [first, second] = [await produceWith(http.url, 'k', body), await produceWith(http.url, 'k', body)];
+    expect([first.status, second.status]).toEqual([207, 207]);
+    expect(await second.json()).toEqual(await first.json());
+    expect(await lengthOf(http)).toBe(1);
+  });
+
+  test('stands for one request only', async () => {
+    const http = await startHttp();
+    await http.call('POST', '/topics', { name: 't', partitions: 1 });
+    await produceWith(http.url, 'k', { topic: 't', value: 'a' });
+    const other = await produceWith(http.url, 'k', { topic: 't', value: 'b' });
+    expect(other.status).toBe(422);
+    expect(await other.json()).toMatchObject({ status: 422, error: 'INVALID_REQUEST' });
+    expect(await lengthOf(http)).toBe(1);
+  });
+
+  test('what failed can be tried again', async () => {
+    const http = await startHttp({ 'auto.create.topics.enable': 'false' });
+    expect((await produceWith(http.url, 'k', { topic: 't', value: 'a' })).status).toBe(404);
+    await http.call('POST', '/topics', { name: 't', partitions: 1 });
+    expect((await produceWith(http.url, 'k', { topic: 't', value: 'a' })).status).toBe(200);
+  });
+
+  test.each([
+    ['REQUEST_TIMED_OUT', 504],
+    ['NOT_ENOUGH_REPLICAS_AFTER_APPEND', 503],
+    ['NOT_LEADER_OR_FOLLOWER', 503],
+    ['KAFKA_STORAGE_ERROR', 503],
+    ['UNKNOWN_SERVER_ERROR', 500],
+  ] as const)('a request that was answered with %s and repeated is in the log once', async (error, status) => {
+    const errors = new Map<string, keyof typeof ErrorCode>();
+    const http = await startHttp({}, { onClient: (client) => leaveUnacknowledged(client, errors) });
+    await http.call('POST', '/topics', { name: 't', partitions: 2 });
+    await produceWith(http.url, 'before', { topic: 't', value: '', partition: 0 });
+    for (const partition of ['t-0', 't-1']) errors.set(partition, error);
+    const records = [{ value: 'a' }, { value: 'b', partition: 0 }, { value: 'c', partition: 1 }];
+    const first = await produceWith(http.url, 'k', { topic: 't', records });
+    expect(first.status).toBe(status);
+    expect(await first.json()).toMatchObject({ error });
+    expect(await lengthOf(http)).toBe(4);
+    errors.delete('t-0');
+    errors.set('t-1', 'NOT_ENOUGH_REPLICAS');
+    const second = await produceWith(http.url, 'k', { topic: 't', records });
+    expect(second.status).toBe(207);
+    errors.clear();
+    const third = await produceWith(http.url, 'k', { topic: 't', records });
+    expect([third.status, third.headers.get('idempotency-replayed')]).toEqual([200, null]);
+    const { offsets }: Offsets = JSON.parse(await third.text());
+    const { messages } = (await http.call('GET', '/consume?topic=t')).body;
+    const valueAt = (at: Offsets['offsets'][number]) =>
+      messages.find(({ partition, offset }: typeof at) => partition === at.partition && offset === at.offset)?.value;
+    expect(offsets.map(valueAt)).toEqual(['a', 'b', 'c']);
+    const fourth = await produceWith(http.url, 'k', { topic: 't', records });
+    expect(fourth.headers.get('idempotency-replayed')).toBe('true');
+    expect(await fourth.json()).toEqual({ offsets });
+    expect(await lengthOf(http)).toBe(4);
+    // Another key's records are others, whatever was before.
+    expect((await produceWith(http.url, 'k2', { topic: 't', records })).status).toBe(200);
+    expect(await lengthOf(http)).toBe(7);
+  });
+
+  test('a request that failed with a closed broker connection and is repeated is in the log once', async () => {
+    let produces = 0;
+    const onClient = (client: LocalClient): void => {
+      const request = client.request.bind(client);
+      client.request = async (api, ...rest) => {
+        const answer = await request(api, ...rest);
+        if (isProduce(api) && ++produces === 2) throw new KafkaError('NETWORK_EXCEPTION', 'closed');
+        return answer;
+      };
+    };
+    const http = await startHttp({}, { onClient });
+    await http.call('POST', '/topics', { name: 't', partitions: 1 });
+    // Each is a batch of its own.
+    const records = ['a', 'b', 'c'].map((letter) => ({ value: letter.repeat(400 * 1024) }));
+    const first = await produceWith(http.url, 'k', { topic: 't', records });
+    expect(first.status).toBe(207);
+    expect(JSON.parse(await first.text()).offsets).toMatchObject([
+      { offset: 0 },
+      { error: 'NETWORK_EXCEPTION' },
+      { error: 'NETWORK_EXCEPTION' },
+    ]);
+    const second = await produceWith(http.url, 'k', { topic: 't', records });
+    expect(JSON.parse(await second.text()).offsets).toMatchObject([{ offset: 0 }, { offset: 1 }, { offset: 2 }]);
+    expect(await lengthOf(http)).toBe(3);
+  });
+
+  test('a refused write needs a new producer id only if the log has lost the producer’s sequence', async () => {
+    const errors = new Map<string, keyof typeof ErrorCode>();
+    let producers = 0;
+    const onClient = (client: LocalClient): void => {
+      leaveUnacknowledged(client, errors);
+      const initProducerId = client.initProducerId.bind(client);
+      client.initProducerId = () => {
+        producers++;
+        return initProducerId();
+      };
+    };
+    const http = await startHttp({}, { onClient });
+    await http.call('POST', '/topics', { name: 't', partitions: 1 });
+    const records = [{ value: 'a' }, { value: 'b', partition: 7 }];
+    for (const key of ['1', '2']) expect((await produceWith(http.url, key, { topic: 't', records })).status).toBe(207);
+    expect((await produceWith(http.url, '3', { topic: 't', value: 'c', partition: 7 })).status).toBe(404);
+    expect((await produceWith(http.url, '4', { topic: 't', value: 'd' })).status).toBe(200);
+    expect([producers, await lengthOf(http)]).toEqual([1, 3]);
+    errors.set('t-0', 'OUT_OF_ORDER_SEQUENCE_NUMBER');
+    await produceWith(http.url, '5', { topic: 't', value: 'e' });
+    errors.clear();
+    expect((await produceWith(http.url, '6', { topic: 't', value: 'f' })).status).toBe(200);
+    expect([producers, await lengthOf(http)]).toEqual([2, 5]);
+  });
+
+  test('also applies if the client disconnected while the records were written', { tags: 'long' }, async () => {
+    const http = await startHttp();
+    // Each batch is refused and halved, again and again, so that writing takes a while.
+    await http.call('POST', '/topics', { name: 't', partitions: 1, configs: { 'max.message.bytes': 200 } });
+    const body = { topic: 't', records: Array.from({ length: 1000 }, () => ({ value: 'x'.repeat(100) })) };
+    const gone = new AbortController();
+    const first = produceWith(http.url, 'k', body, gone.signal).catch(() => {});
+    while ((await lengthOf(http)) === 0);
+    gone.abort();
+    await first;
+    const second = await produceWith(http.url, 'k', body);
+    expect([second.status, second.headers.get('idempotency-replayed')]).toEqual([200, 'true']);
+    expect(await lengthOf(http)).toBe(1000);
+  });
+});

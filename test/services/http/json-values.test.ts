@@ -1,0 +1,29 @@
+import { describe, expect, test } from 'vitest';
+import { fromBase64 } from '../../../src/services/http/json-values.ts';
+import { startHttp } from './support.ts';
+import { Client } from './websocket-client.ts';
+
+describe('base64', () => {
+  test.each(['', 'AA==', 'AA', 'AAA=', 'AAA', 'AAAA', 'AP8+/w=='])('%j is taken', (text) => {
+    expect(fromBase64(text)).toEqual(Buffer.from(text, 'base64'));
+  });
+
+  test.each(['A', 'AAAAA', 'AA=', 'AAA==', 'AAAA=', '=', 'A-_A', 'AA==AA==', ' AAA', 'AAAA\n', 'é'])(
+    '%j is none',
+    (text) => {
+      expect(fromBase64(text)).toBeNull();
+    },
+  );
+
+  test('of 24 MB is written, and the broker still answers', { tags: 'long' }, async () => {
+    const { call, url } = await startHttp({
+      'http.request.max.bytes': '33554432',
+      'message.max.bytes': '33554432',
+      'http.consume.max.bytes': '33554432',
+    });
+    await call('POST', '/topics', { name: 't' });
+    const client = await Client.open(`${url}/topics/t/produce/ws`);
+    client.send({ id: 1, value: { base64: 'AAAA'.repeat(6_000_000) } });
+    expect((await client.next())[0]).toMatchObject({ id: 1, offset: 0 });
+  });
+});

@@ -1,0 +1,79 @@
+/** No interface sums a lag that it does not know as zero. */
+import { expect, onTestFinished, test } from 'vitest';
+import { clientConfig, parseAddress } from '../../../src/client/client-config.ts';
+import { Cluster } from '../../../src/client/cluster.ts';
+import { commitOffsets } from '../../../src/client/groups/committed-offsets.ts';
+import { SystemClock } from '../../../src/common/platform/clock.ts';
+import { systemRandom } from '../../../src/common/platform/random.ts';
+import { type EmbeddedBroker, startBroker, startCluster } from '../../../src/index.ts';
+// The broker would load it on first use, within a test's timeout.
+import '../../../src/services/http/server/http-server.ts';
+import { cli } from '../../cli/commands/support.ts';
+import { POLL_TIMEOUT_MS } from '../../support/timeouts.ts';
+
+const configs = { 'http.listeners': 'http://127.0.0.1:0' };
+
+/** The interfaces of one broker, for the group `g`. */
+function interfacesOf(address: string, url: string) {
+  const get = async (path: string) => JSON.parse(await (await fetch(url + path)).text());
+  return {
+    get,
+    v3: async (path: string) =>
+      get(`/v3/clusters/${(await get('/v3/clusters')).data[0].cluster_id}/consumer-groups/g/${path}`),
+    headline: async () => (await cli(parseAddress(address).port, ['group', 'describe', 'g'])).stdout.split('\n')[0],
+    async commit(partitions: readonly number[], offset: number) {
+      const config = { ...clientConfig(new Map(), () => ''), bootstrapServers: [parseAddress(address)] };
+      const cluster = new Cluster(config, { clock: new SystemClock(), random: systemRandom });
+      await commitOffsets(
+        cluster,
+        'g',
+        partitions.map((partition) => ({ topic: 't', partition, offset })),
+      );
+      cluster.close();
+    },
+  };
+}
+
+/** Ten messages in each of three partitions. */
+function fill(broker: Pick<EmbeddedBroker, 'produce'>) {
+  return broker.produce(
+    't',
+    Array.from({ length: 30 }, (_, at) => ({ value: 'x', partition: at % 3 })),
+  );
+}
+
+test('a partition without a committed offset counts from its start', async () => {
+  const broker = await startBroker({ configs, topics: { t: 3 } });
+  onTestFinished(() => broker.close());
+  const { get, v3, headline, commit } = interfacesOf(broker.bootstrapServers, broker.httpUrl);
+  await fill(broker);
+  await fetch(`${broker.httpUrl}/topics/t/messages?partition=2&before=4`, { method: 'DELETE' });
+  await commit([0], 9);
+  expect((await get('/groups/g')).offsets).toMatchObject([
+    { offset: 9, lag: 1 },
+    { offset: null, lag: 10 },
+    { offset: null, lag: 6 },
+  ]);
+  for (const path of ['/groups', '/groups?topic=t']) expect((await get(path)).groups).toMatchObject([{ lag: 17 }]);
+  expect(await v3('lag-summary')).toMatchObject({ total_lag: 17, max_lag: 10, max_lag_partition_id: 1 });
+  expect(await headline()).toMatch(/lag 17 \(2 partitions without a committed offset counted from the start\)$/);
+  const metrics = await (await fetch(`${broker.httpUrl}/metrics`)).text();
+  expect(metrics.match(/(?<=^kafka_consumergroup_lag\{.*\} )\d+/gm)).toEqual(['1', '10', '6']);
+});
+
+test('the total is unknown while a partition has no leader', async () => {
+  const cluster = await startCluster({
+    brokers: 3,
+    configs,
+    topics: { t: { numPartitions: 3, replicationFactor: 1 } },
+  });
+  onTestFinished(() => cluster.close());
+  const { get, v3, headline, commit } = interfacesOf(cluster.brokers[0]!.address, cluster.brokers[0]!.httpUrl);
+  await fill(cluster);
+  await commit([0, 1, 2], 9);
+  await cluster.stop(3);
+  await cluster.waitFor(async () => (await get('/topics/t')).offline === 1, POLL_TIMEOUT_MS);
+  expect((await get('/groups')).groups).toMatchObject([{ lag: null }]);
+  expect(await v3('lag-summary')).toMatchObject({ message: expect.stringMatching(/lag of t-\d is unknown/) });
+  expect(await headline()).toMatch(/lag at least 2 \(unknown in 1 partition\)$/);
+});

@@ -1,0 +1,104 @@
+/** Large JSON must not reach `JSON.parse` whole. These tests count work; the suite `hostile-input` measures time. */
+import fc from 'fast-check';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { Scheduler } from '../../../src/common/async/scheduler.ts';
+import type { Clock } from '../../../src/common/platform/clock.ts';
+import { skeletonOf } from '../../../src/services/http/json-skeleton.ts';
+import { JsonText, stringify } from '../../../src/services/http/json-text.ts';
+import { isJsonValue } from '../../../src/services/http/json-values.ts';
+import { parseInSlices, parseRequestJson } from '../../../src/services/http/request-json.ts';
+import { JSON_SHAPES } from '../../fuzz/corpus/hostile.ts';
+
+const NO_LIMITS = { values: Infinity, names: Infinity };
+const SHAPES = ['many keys', 'many objects', 'white space', 'deep nesting'] as const;
+
+function succeeds(work: () => unknown): boolean {
+  try {
+    work();
+    return true;
+  } catch (error) {
+    if (!(error instanceof SyntaxError)) throw error;
+    return false;
+  }
+}
+
+test('skeletonOf accepts the same texts as JSON.parse', () => {
+  const piece = fc.constantFrom(...'{}[]",:\\ \t\n\r\f\u00a0\0-+.01eEux', '', 'true', 'null', '"a"', '\\u00e', '"a":');
+  const damage = fc.array(fc.tuple(fc.nat(), fc.nat(2), piece), { maxLength: 2 });
+  const property = fc.property(fc.jsonValue({ maxDepth: 3 }), fc.nat(1), damage, (value, indent, edits) => {
+    let text = JSON.stringify([{ a: value }], null, indent);
+    for (const [position, removed, inserted] of edits) {
+      const at = position % (text.length + 1);
+      text = text.slice(0, at) + inserted + text.slice(at + removed);
+    }
+    const isJson = succeeds(() => JSON.parse(text));
+    for (const isKept of [true, false])
+      expect(succeeds(() => [...skeletonOf(text, () => isKept, NO_LIMITS)])).toBe(isJson);
+  });
+  fc.assert(property, { numRuns: 5000, seed: 58 });
+});
+
+test.each([
+  '[1,]',
+  '{"a":1,}',
+  '[1}',
+  '{"a":1]',
+  '[01]',
+  '[01,1]',
+  '[1.]',
+  '["\\x"]',
+  '["\n"]',
+  '[1] 1',
+  '[',
+  '{1:1}',
+  '',
+])('skeletonOf refuses %j', (text) => expect(() => [...skeletonOf(text, () => true, NO_LIMITS)]).toThrow(SyntaxError));
+
+test('a skeleton leaves out the kept values, and counts the rest', () => {
+  const json = '{"a": [{"v": [1, {"b": 2}]}, {"\\u0076": {} }], "v": [3]}';
+  const within = (values: number, names: number) =>
+    skeletonOf(json, (path) => ['a,0,v', 'a,1,v'].includes(path.join()), { values, names }).next().value;
+  expect(within(8, 3)).toBe('{"a": [{"v": 0}, {"\\u0076": 0 }], "v": [3]}');
+  expect([within(7, 3), within(8, 2)]).toEqual([undefined, undefined]);
+});
+
+test.each(SHAPES)('record data with %s keeps its text without being parsed', (shape) => {
+  const data = JSON_SHAPES[shape](1_000_000);
+  const parse = vi.spyOn(JSON, 'parse');
+  onTestFinished(() => parse.mockRestore());
+  const body = parseRequestJson(`{"records":[{"value":{"json":${data}}}]}`, isJsonValue);
+  expect(Math.max(...parse.mock.calls.map(([text]) => text.length))).toBeLessThan(100);
+  expect(stringify(body) === `{"records":[{"value":{"json":${data.replaceAll(' ', '')}}}]}`).toBe(true);
+});
+
+test.each(SHAPES)('%s outside of record data is refused', (shape) => {
+  expect(() => parseRequestJson(JSON_SHAPES[shape](1_000_000), isJsonValue)).toThrow(/the JSON has more than \d+ /);
+});
+
+test('10,000 records with ten headers each are within the limits', () => {
+  const headers = Object.fromEntries([...'abcdefghij'].map((name) => [name, 'v']));
+  const record = { topic: 't', key: 'k', value: { json: { a: [1] } }, partition: 0, timestamp: 1, headers };
+  const text = JSON.stringify({ records: Array(10_000).fill(record) });
+  expect(stringify(parseRequestJson(text, isJsonValue)) === text).toBe(true);
+});
+
+test.each([
+  ['a large value', `{"value":{"json":${JSON_SHAPES['many objects'](1_000_000)}}}`, 100, Infinity],
+  ['many records', JSON.stringify({ records: Array(10_000).fill({ value: { json: [1] } }) }), 50, Infinity],
+  ['a small body', '{"value":{"json":[1]}}', 0, 0],
+])('turns of the event loop while %s is parsed', async (_name, text, min, max) => {
+  let [nowMs, turns] = [0, 0];
+  const nextTurn = (run: () => void): void => {
+    turns++;
+    setImmediate(run);
+  };
+  // Each step uses up a slice.
+  const scheduler = new Scheduler({ monotonic: () => nowMs++, nextTurn } as Clock);
+  expect(stringify(await parseInSlices(text, isJsonValue, scheduler.slices())) === text).toBe(true);
+  expect(turns).toBeGreaterThanOrEqual(min);
+  expect(turns).toBeLessThanOrEqual(max);
+});
+
+test('white space is removed between tokens, and not in strings', () => {
+  expect(new JsonText('{ "a \\" ü\\\\" :\n[ "😀 \u00a0" ,\t1 ] }').text).toBe('{"a \\" ü\\\\":["😀 \u00a0",1]}');
+});

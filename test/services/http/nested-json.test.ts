@@ -1,0 +1,91 @@
+import { describe, expect, test } from 'vitest';
+import { stringify } from '../../../src/services/http/json-text.ts';
+import { fromBytes } from '../../../src/services/http/json-values.ts';
+import { EventReader } from './event-reader.ts';
+import { sharedHttp, type TestHttp } from './support.ts';
+import { Client } from './websocket-client.ts';
+
+const startHttp = sharedHttp();
+
+/** JSON that Node reads and cannot write. */
+const DEEP = `${'[{"a":'.repeat(10_000)}1${'}]'.repeat(10_000)}`;
+const JSON_V2 = 'application/vnd.kafka.json.v2+json';
+
+describe('JSON that is nested 20,000 deep, read as JSON, comes as its text, and what follows comes too', () => {
+  const expected = [DEEP, { json: { n: 1 } }];
+
+  async function withDeepRecord(): Promise<TestHttp> {
+    const http = await startHttp();
+    await http.call('POST', '/topics', { name: 't', partitions: 1 });
+    const records = [{ key: DEEP, value: DEEP, headers: { deep: DEEP } }, { value: '{"n":1}' }];
+    await http.call('POST', '/produce', { topic: 't', records });
+    return http;
+  }
+
+  test('by /consume', async () => {
+    const { call } = await withDeepRecord();
+    const { status, body } = await call('GET', '/consume?topic=t&format=json');
+    expect(status).toBe(200);
+    expect(body.messages.map(({ value }: { value: unknown }) => value)).toEqual(expected);
+    expect(body.messages[0]).toMatchObject({ key: DEEP, headers: { deep: DEEP } });
+  });
+
+  test('by server-sent events', async () => {
+    const { url } = await withDeepRecord();
+    const reader = await EventReader.open(`${url}/topics/t/stream?offset=earliest&format=json`);
+    expect((await reader.messages(2)).values).toEqual(expected);
+  });
+
+  test('by WebSocket, to a member of a group, which can acknowledge it', async () => {
+    const { url } = await withDeepRecord();
+    const client = await Client.open(`${url}/topics/t/consume/ws?group=g&offset=earliest&format=json`);
+    client.send({ type: 'permit', count: 10 });
+    const [, ...messages] = await client.next(3);
+    expect(messages.map(({ value }) => value)).toEqual(expected);
+    client.send(...messages.map(({ id }) => ({ type: 'ack', id })));
+    expect((await client.until(({ offset }) => offset === '0:2')).at(-1).type).toBe('position');
+  });
+
+  test('by the REST Proxy’s v2', async () => {
+    const { url, call } = await withDeepRecord();
+    const ask = async (method: string, path: string, body?: object) => {
+      const headers = { accept: JSON_V2, 'content-type': 'application/vnd.kafka.v2+json' };
+      const answer = await fetch(`${url}${path}`, { method, headers, ...(body && { body: JSON.stringify(body) }) });
+      const text = await answer.text();
+      return text === '' ? undefined : JSON.parse(text);
+    };
+    const settings = { name: 'i', format: 'json', 'auto.offset.reset': 'earliest' };
+    await ask('POST', '/consumers/g', settings);
+    await ask('POST', '/consumers/g/instances/i/subscription', { topics: ['t'] });
+    const records = await ask('GET', '/consumers/g/instances/i/records?timeout=30000');
+    expect(records.map(({ value }: { value: unknown }) => value)).toEqual([DEEP, { n: 1 }]);
+    await call('DELETE', '/consumers/g/instances/i');
+  });
+});
+
+describe('a value as JSON', () => {
+  const nested = (depth: number) => `${'['.repeat(depth)}"[[\\"[["${']'.repeat(depth)}`;
+
+  test('is a value up to 1,000 levels, its text beyond', () => {
+    expect(stringify(fromBytes(Buffer.from(nested(1000)), 'json'))).toBe(`{"json":${nested(1000)}}`);
+    expect(fromBytes(Buffer.from(nested(1001)), 'json')).toBe(nested(1001));
+  });
+
+  test.each([
+    ['brackets in strings', JSON.stringify(['['.repeat(3000), `"${'{'.repeat(3000)}\\`])],
+    ['brackets beside each other', `[${'[],'.repeat(3000)}{}]`],
+    ['keys', `{${Array.from({ length: 3000 }, (_, i) => `"[{${i}\\"":{}`).join()}}`],
+  ])('is not nested deep for its %s', (_what, text) => {
+    expect(stringify(fromBytes(Buffer.from(text), 'json'))).toBe(`{"json":${text}}`);
+  });
+});
+
+test('a request with an idempotency key that is nested too deep is refused', async () => {
+  const { url } = await startHttp();
+  const answer = await fetch(`${url}/produce`, {
+    method: 'POST',
+    headers: { 'content-type': 'application/json', 'idempotency-key': 'k' },
+    body: `{"topic":"t","value":{"json":${DEEP}}}`,
+  });
+  expect(await answer.json()).toMatchObject({ status: 400, error: 'INVALID_REQUEST' });
+});

@@ -1,0 +1,179 @@
+import fc from 'fast-check';
+import { describe, expect, test } from 'vitest';
+import type { FetchedPartition, FetchOptions } from '../../../src/client/fetch.ts';
+import type { ConsumedMessage } from '../../../src/client/messages.ts';
+import { Scheduler } from '../../../src/common/async/scheduler.ts';
+import { SimulatedClock } from '../../../src/common/platform/clock.ts';
+import { NewestReader } from '../../../src/services/http/newest-reader.ts';
+
+interface Batch {
+  /** How many offsets before it have no record any more. */
+  readonly gap: number;
+  /** The timestamps of its records. */
+  readonly times: readonly number[];
+  /** The size of each record. */
+  readonly bytes: number;
+}
+
+const BYTES = Buffer.alloc(40_000);
+
+/** A partition as a fetch sees it. */
+class Partition {
+  readonly batches: (readonly ConsumedMessage[])[] = [];
+  readonly end: number;
+
+  constructor(partition: number, batches: readonly Batch[], gapAtEnd: number) {
+    let offset = 0;
+    for (const { gap, times, bytes } of batches) {
+      offset += gap;
+      this.batches.push(
+        times.map((timestamp) => ({
+          ...{ topic: 't', partition, offset: offset++, timestamp },
+          ...{ key: null, value: BYTES.subarray(0, bytes), headers: [] },
+        })),
+      );
+    }
+    this.end = offset + gapAtEnd;
+  }
+
+  get messages(): ConsumedMessage[] {
+    return this.batches.flat();
+  }
+}
+
+/** Answers fetches as a broker does: with whole batches up to the limit, and at least one in all. */
+class Broker {
+  readonly partitions: readonly Partition[];
+  fetches = 0;
+
+  constructor(partitions: readonly Partition[]) {
+    this.partitions = partitions;
+  }
+
+  async fetch({ partitions, maxBytes = 0, maxPartitionBytes = maxBytes, maxMessages = 0 }: FetchOptions) {
+    this.fetches++;
+    let left = maxBytes;
+    return partitions.map(({ topic, partition, offset }): FetchedPartition => {
+      const found: ConsumedMessage[] = [];
+      let nextOffset = offset;
+      let leftHere = Math.min(left, maxPartitionBytes);
+      for (const batch of this.partitions[partition]!.batches) {
+        if (batch.at(-1)!.offset < offset) continue;
+        const bytes = batch.reduce((sum, { value }) => sum + value!.length, 0);
+        const isFirst = left === maxBytes;
+        if ((bytes > leftHere && !isFirst) || found.length >= maxMessages) break;
+        left -= bytes;
+        leftHere -= bytes;
+        const wanted = batch.filter((message) => message.offset >= offset);
+        const taken = wanted.slice(0, maxMessages - found.length);
+        found.push(...taken);
+        nextOffset = taken.at(-1)!.offset + 1;
+        if (taken.length < wanted.length) break;
+      }
+      const endOffset = this.partitions[partition]!.end;
+      const bytes = found.reduce((sum, { value }) => sum + value!.length, 0);
+      const read = { messages: found, leftOut: 0, bytes };
+      return { topic, partition, error: null, ...read, fetchOffset: offset, nextOffset, endOffset };
+    });
+  }
+
+  /** Each partition begins at 0. */
+  async listOffset(): Promise<number> {
+    return 0;
+  }
+
+  /** Reads pages of `max` messages, each with a new reader that begins where the last one ended. */
+  async pages(max: number, maxBytes = 1_000_000, memory = { grow: () => true, shrink: () => {} }) {
+    const found: ConsumedMessage[][] = [];
+    let offsets = new Map(this.partitions.map(({ end }, partition) => [partition, end]));
+    const clock = new SimulatedClock();
+    for (;;) {
+      const reader = new NewestReader({
+        ...{ client: this, clock, slices: new Scheduler(clock).slices().begin() },
+        ...{ topic: 't', isolation: 'read_committed', memory },
+        ranges: new Map([...offsets].map(([partition, end]) => [partition, { start: 0, end }])),
+      });
+      found.push(await reader.read({ maxMessages: max, maxBytes, maxWaitMs: 0, turn: 0 }));
+      if (!(await reader.hasMore())) return found;
+      offsets = new Map(reader.offsets);
+    }
+  }
+}
+
+/** The newest messages first, those of a partition in order. */
+function merged(partitions: readonly Partition[]): ConsumedMessage[] {
+  const left = partitions.map(({ messages }) => messages);
+  const found: ConsumedMessage[] = [];
+  for (;;) {
+    const next = left.filter((messages) => messages.length > 0);
+    if (next.length === 0) return found;
+    found.push(next.reduce((a, b) => (b.at(-1)!.timestamp > a.at(-1)!.timestamp ? b : a)).pop()!);
+  }
+}
+
+const places = (messages: readonly ConsumedMessage[]) =>
+  messages.map(({ partition, offset }) => `${partition}:${offset}`);
+
+const someBatch = fc.record({
+  gap: fc.oneof(fc.constant(0), fc.nat(5), fc.nat(10_000)),
+  times: fc.array(fc.nat(100), { minLength: 1, maxLength: 40 }),
+  bytes: fc.oneof(fc.nat(10), fc.nat(40_000)),
+});
+const somePartitions = fc
+  .array(fc.tuple(fc.array(someBatch, { maxLength: 8 }), fc.nat(50)), { minLength: 1, maxLength: 5 })
+  .map((all) => all.map(([batches, gapAtEnd], partition) => new Partition(partition, batches, gapAtEnd)));
+
+describe('the newest messages', () => {
+  test('are merged by timestamp, each once, whatever gaps and batches there are', () =>
+    fc.assert(
+      fc.asyncProperty(somePartitions, fc.integer({ min: 1, max: 50 }), async (partitions, max) => {
+        const pages = await new Broker(partitions).pages(max, Number.MAX_SAFE_INTEGER);
+        expect(places(pages.flat())).toEqual(places(merged(partitions)));
+        for (const page of pages.slice(0, -1)) expect(page).toHaveLength(max);
+      }),
+      { numRuns: 100 },
+    ));
+
+  test('come each once, and in order within a partition, also with little memory', () =>
+    fc.assert(
+      fc.asyncProperty(somePartitions, fc.integer({ min: 1, max: 50 }), async (partitions, max) => {
+        const memory = { grow: () => false, shrink: () => {} };
+        const found = (await new Broker(partitions).pages(max, 50_000, memory)).flat();
+        for (const [partition, { messages }] of partitions.entries()) {
+          const ofPartition = found.filter((message) => message.partition === partition);
+          expect(places(ofPartition)).toEqual(places(messages.reverse()));
+        }
+      }),
+      { numRuns: 100 },
+    ));
+
+  test('are found even if each fetch takes longer than the time budget of a read', async () => {
+    const large = { gap: 0, times: [1], bytes: 40_000 };
+    const broker = new Broker([new Partition(0, Array(20).fill(large), 0)]);
+    const clock = new SimulatedClock();
+    const fetch = (options: FetchOptions) => clock.advance(6000).then(() => broker.fetch(options));
+    const reader = new NewestReader({
+      ...{ client: { fetch, listOffset: broker.listOffset }, clock, slices: new Scheduler(clock).slices().begin() },
+      ...{ topic: 't', isolation: 'read_committed', memory: { grow: () => true, shrink: () => {} } },
+      ranges: new Map([[0, { start: 0, end: 20 }]]),
+    });
+    const found = await reader.read({ maxMessages: 10, maxBytes: 100_000, maxWaitMs: 0, turn: 0 });
+    expect(found[0]?.offset).toBe(19);
+  });
+
+  test('need few fetches, however large the partition and its gaps are', async () => {
+    const dense = { gap: 0, times: Array(500).fill(0), bytes: 1000 };
+    const batches = [...Array(40).fill(dense), { ...dense, gap: 1_000_000, times: [1] }];
+    const broker = new Broker([new Partition(0, batches, 1_000_000)]);
+    const reading = new SimulatedClock();
+    const reader = new NewestReader({
+      ...{ client: broker, clock: reading, slices: new Scheduler(reading).slices().begin() },
+      ...{ topic: 't', isolation: 'read_committed', memory: { grow: () => true, shrink: () => {} } },
+      ranges: new Map([[0, { start: 0, end: broker.partitions[0]!.end }]]),
+    });
+    const found = await reader.read({ maxMessages: 100, maxBytes: 4_000_000, maxWaitMs: 0, turn: 0 });
+    expect(found.slice(0, 3).map(({ offset }) => offset)).toEqual([1_020_000, 19_999, 19_998]);
+    expect(found).toHaveLength(100);
+    expect(broker.fetches).toBeLessThan(100);
+  });
+});

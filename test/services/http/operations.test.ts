@@ -1,0 +1,115 @@
+/** Operations on a cluster over HTTP. What they do is tested with the command line, in `test/cli/commands/admin.test.ts`. */
+import { expect, onTestFinished, test } from 'vitest';
+import { systemRandom } from '../../../src/common/platform/random.ts';
+import { startCluster } from '../../../src/embedded/start-cluster.ts';
+
+const NO_THROTTLES = { brokers: [], topics: [] };
+
+async function started(brokers: number) {
+  const configs = { 'http.listeners': 'http://127.0.0.1:0', 'replica.fetch.max.bytes': 1024 };
+  const cluster = await startCluster({ brokers, configs });
+  onTestFinished(() => cluster.close());
+  const through = (id: number) => async (method: string, path: string, body?: object) => {
+    // Each request has a connection of its own, which closes with the answer.
+    const headers = { 'content-type': 'application/json', connection: 'close' };
+    const url = `${cluster.brokers[id - 1]!.httpUrl}${path}`;
+    const answer = await fetch(url, { method, headers, body: JSON.stringify(body) ?? null });
+    return { status: answer.status, ...JSON.parse((await answer.text()) || '{}') };
+  };
+  const call = through(1);
+  const shows = (path: string, wanted: object) => expect.poll(() => call('GET', path)).toMatchObject(wanted);
+  const ends = (state: string) => shows('/cluster/operation', { operation: { state } });
+  await call('POST', '/topics', { name: 'orders', partitions: 1, replicationFactor: 1 });
+  return { cluster, through, call, shows, ends };
+}
+
+test('operations have a preview, and go on after their request', async () => {
+  const { call, shows, ends } = await started(3);
+  expect(await call('GET', '/cluster/operation')).toEqual({ status: 200, operation: null });
+  const wish = { topics: ['ord*'], replicationFactor: 3, configs: { 'retention.ms': '1 hour' } };
+  const configs = [
+    { name: 'retention.ms', from: null, to: '3600000' },
+    { name: 'min.insync.replicas', from: null, to: '2' },
+  ];
+  const topics = [{ topic: 'orders', partitions: null, replicationFactor: { from: 1, to: 3 }, configs }];
+  expect(await call('PATCH', '/topics', { ...wish, preview: true })).toMatchObject({ topics, changed: false });
+  expect(await call('GET', '/topics/orders')).toMatchObject({ replicationFactor: 1 });
+  expect(await call('PATCH', '/topics', wish)).toMatchObject({ status: 202, state: 'running' });
+  await shows('/cluster/operation', { operation: { state: 'done', moves: 1, done: 1, error: null } });
+  await shows('/topics/orders', { replicationFactor: 3, configs: { 'min.insync.replicas': '2' } });
+
+  const file = {
+    version: 1,
+    partitions: [{ topic: 'orders', partition: 0, replicas: [3, 2], log_dirs: ['any', 'any'] }],
+  };
+  expect(await call('POST', '/cluster/moves', file)).toMatchObject({ status: 202 });
+  await ends('done');
+  await shows('/topics/orders', { partitions: [{ leader: 3, replicas: [3, 2] }] });
+  await shows('/cluster/controllers', { controllers: [1, 2, 3].map((node) => ({ node, isVoter: true })) });
+
+  const off = { direction: 'downgrade', levels: { 'streams.version': 0 } };
+  const changes = { features: [{ feature: 'streams.version', from: 1, to: 0 }], changed: false };
+  await expect.poll(() => call('PATCH', '/cluster/features', { ...off, preview: true })).toMatchObject(changes);
+  await call('PATCH', '/cluster/features', off);
+  await shows('/cluster/features', {
+    features: expect.arrayContaining([{ feature: 'streams.version', min: 0, max: 1, level: 0 }]),
+  });
+
+  await call('PUT', '/cluster/throttles', { throttle: '1 KB', topics: ['*'] });
+  await shows('/cluster/throttles', {
+    brokers: Array(3).fill({ leader: 1024 }),
+    topics: [{ topic: 'orders', leader: '*' }],
+  });
+  await call('POST', '/cluster/throttles/remove', {});
+  await shows('/cluster/throttles', NO_THROTTLES);
+});
+
+test('a stop, and the stop of its broker, leave no move and no throttle', { tags: 'long' }, async () => {
+  const { cluster, through, call, shows, ends } = await started(4);
+  const to = (id: number, throttle = '1') => ({
+    partitions: [{ topic: 'orders', partition: 0, replicas: [id] }],
+    throttle,
+  });
+  await call('POST', '/cluster/moves', to(2, '1GB'));
+  await ends('done');
+  for (let at = 0; at < 20; at++) await cluster.produce('orders', { value: systemRandom.bytes(2000) });
+  const stops = [
+    async () => {
+      expect(await call('POST', '/cluster/balance', {})).toMatchObject({ status: 409 });
+      expect(await call('DELETE', '/cluster/operation')).toMatchObject({ operation: { state: 'stopping' } });
+      await ends('stopped');
+    },
+    () => cluster.stop(4),
+  ];
+  for (const [at, stop] of stops.entries()) {
+    expect(await through(at === 0 ? 1 : 4)('POST', '/cluster/moves', to(3))).toMatchObject({ status: 202 });
+    await shows('/cluster/moves', { moves: [{ topic: 'orders', from: [2], to: [3] }] });
+    await shows('/cluster/throttles', { topics: [{ topic: 'orders', follower: '0:3' }] });
+    await stop();
+    await shows('/cluster/moves', { moves: [] });
+    await shows('/cluster/throttles', NO_THROTTLES);
+    await shows('/topics/orders', { partitions: [{ replicas: [2] }] });
+  }
+
+  await expect
+    .poll(() => call('POST', '/cluster/nodes/4/replacement', { preview: true }))
+    .toMatchObject({ steps: ['node 4 must start with an empty disk'] });
+  await call('POST', '/cluster/nodes/4/replacement', {});
+  await shows('/cluster/operation', { operation: { steps: [expect.stringContaining('waiting until it runs')] } });
+  await call('DELETE', '/cluster/operation');
+  await ends('stopped');
+
+  const preview = { steps: ['node 4 is unregistered when it has stopped'], changed: false };
+  expect(await call('POST', '/cluster/nodes/4/removal', { preview: true })).toMatchObject(preview);
+  await call('POST', '/topics', { name: 'wide', partitions: 3, replicationFactor: 1 });
+  const partitions = [0, 1, 2].map((partition) => ({ topic: 'wide', partition, replicas: [2] }));
+  await call('POST', '/cluster/moves', { partitions });
+  await ends('done');
+  await shows('/cluster', { nodes: [0, 4, 0, 0].map((replicas) => ({ replicas })) });
+  expect((await call('POST', '/cluster/balance', { preview: true })).moves).toHaveLength(2);
+  expect(await call('POST', '/cluster/balance', {})).toMatchObject({ status: 202, title: 'Balance' });
+  await ends('done');
+  await shows('/cluster', { nodes: [1, 2, 1, 0].map((replicas) => ({ replicas })) });
+  expect(await call('POST', '/cluster/nodes/4/removal', {})).toMatchObject({ status: 202 });
+  await shows('/cluster', { nodes: [{ id: 1 }, { id: 2 }, { id: 3 }] });
+});

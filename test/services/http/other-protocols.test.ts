@@ -1,0 +1,45 @@
+import { connect } from 'node:net';
+import { connect as connectTls } from 'node:tls';
+import { expect, test } from 'vitest';
+import type { Logger } from '../../../src/common/platform/logging/logger.ts';
+import { startHttp } from './support.ts';
+
+function warningsLogger(lines: string[]): Logger {
+  const none = (): void => {};
+  const logger: Logger = {
+    ...{ debug: none, info: none, error: none },
+    warn: (_fields, message) => void lines.push(message),
+    child: () => logger,
+  };
+  return logger;
+}
+
+test('a Kafka client at the HTTP port is logged and disconnected without an HTTP answer', async () => {
+  const lines: string[] = [];
+  const listeners = 'PLAINTEXT://127.0.0.1:0';
+  const advertised = 'PLAINTEXT://broker.example:9092';
+  const { httpPort } = await startHttp(
+    { listeners, 'advertised.listeners': advertised },
+    { logger: warningsLogger(lines) },
+  );
+  for (let attempt = 1; attempt <= 2; attempt++) {
+    const socket = connect(httpPort, '127.0.0.1').on('error', () => {});
+    const received: Buffer[] = [];
+    socket.on('data', (bytes) => received.push(bytes));
+    // ApiVersions version 3 of the client "kaf".
+    socket.write(Buffer.from('00000014001200030000000100036b61660004726177023100', 'hex'));
+    await new Promise((resolve) => socket.once('close', resolve));
+    expect(received).toEqual([]);
+  }
+  expect(lines).toEqual([`a Kafka client connected to the HTTP port. Kafka is on ${advertised}.`]);
+});
+
+test('TLS at an http:// address is logged', async () => {
+  const lines: string[] = [];
+  const { httpPort } = await startHttp({}, { logger: warningsLogger(lines) });
+  const socket = connectTls({ host: '127.0.0.1', port: httpPort, rejectUnauthorized: false }).on('error', () => {});
+  await new Promise((resolve) => socket.once('close', resolve));
+  expect(lines).toEqual([
+    'a client began TLS on an http:// address. Use http:// in the client, or https:// in http.listeners.',
+  ]);
+});

@@ -1,0 +1,88 @@
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import { type AddressInfo, connect } from 'node:net';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { Scheduler } from '../../../src/common/async/scheduler.ts';
+import { SystemClock } from '../../../src/common/platform/clock.ts';
+import { watchPipelined } from '../../../src/services/http/server/pipelined.ts';
+import { eventually } from '../../support/eventually.ts';
+import { HTTP_NEVER_MS } from '../../support/timeouts.ts';
+import { LONG_WAITS, metric, startHttp, type TestHttp } from './support.ts';
+
+const REQUESTS = 8;
+
+function asked(path: string): string {
+  return `GET ${path} HTTP/1.1\r\nhost: 127.0.0.1\r\n\r\n`;
+}
+
+/** As many requests at once, on a connection that hangs up when `areUnderWay` is fulfilled. */
+async function hangUp({ httpPort }: TestHttp, path: string, areUnderWay: () => Promise<void>): Promise<void> {
+  const socket = connect(httpPort, '127.0.0.1');
+  await once(socket, 'connect');
+  socket.write(asked(path).repeat(REQUESTS));
+  await eventually(areUnderWay);
+  socket.destroy();
+}
+
+describe('requests that were pipelined when their connection closed', () => {
+  test('give back their places', async () => {
+    const http = await startHttp(LONG_WAITS);
+    await http.call('POST', '/topics', { name: 't' });
+    // With the request that asks.
+    const inFlight = (count: number) => async () =>
+      expect(await metric(http, 'samsa_http_in_flight_requests')).toBe(count + 1);
+    await hangUp(http, `/consume?topic=t&wait=${HTTP_NEVER_MS}`, inFlight(REQUESTS));
+    await eventually(inFlight(0));
+    expect(await metric(http, 'samsa_http_in_flight_bytes')).toBe(0);
+  });
+
+  test('end their streams, of which one is open at a time', async () => {
+    const http = await startHttp();
+    await http.call('POST', '/topics', { name: 't' });
+    await http.call('POST', '/produce', { topic: 't', value: 'x'.repeat(1_000_000) });
+    const streams = (open: number, waiting: number) => async () => {
+      expect(await metric(http, 'samsa_http_streams')).toBe(open);
+      expect(await metric(http, 'samsa_http_in_flight_requests')).toBe(waiting + 1);
+    };
+    await hangUp(http, '/topics/t/stream?offset=earliest', streams(1, REQUESTS - 1));
+    await eventually(streams(0, 0));
+  });
+});
+
+test('one connection cannot use up the request limit: only a few requests may wait behind an endless stream', async () => {
+  const http = await startHttp();
+  await http.call('POST', '/topics', { name: 't' });
+  const socket = connect(http.httpPort, '127.0.0.1').on('error', () => {});
+  onTestFinished(() => void socket.destroy());
+  socket.write(asked('/topics/t/stream') + asked('/topics').repeat(500));
+  await Promise.race([once(socket, 'close'), once(socket, 'data')]);
+  await eventually(async () => expect(await metric(http, 'samsa_http_in_flight_requests')).toBeLessThan(50));
+});
+
+test('invalid HTTP does not change the answer to the request before it', async () => {
+  const http = await startHttp();
+  await http.call('POST', '/topics', { name: 't' });
+  const socket = connect(http.httpPort, '127.0.0.1').on('error', () => {});
+  onTestFinished(() => void socket.destroy());
+  socket.write(asked('/topics/t/stream'));
+  let text = String((await once(socket, 'data'))[0]);
+  socket.on('data', (piece) => {
+    text += piece;
+  });
+  socket.write('nonsense\r\n\r\n');
+  await once(socket, 'close');
+  expect(text.match(/HTTP\/1.1 \d+/g)).toEqual(['HTTP/1.1 200']);
+});
+
+test('no more requests are served on a connection that was closed for too many of them', async () => {
+  let served = 0;
+  const server = createServer(() => void served++);
+  watchPipelined(server, new Scheduler(new SystemClock()));
+  server.listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  onTestFinished(() => void server.close());
+  const socket = connect((server.address() as AddressInfo).port, '127.0.0.1').on('error', () => {});
+  socket.write(asked('/').repeat(1000));
+  await once(socket, 'close');
+  expect(served).toBeLessThan(50);
+});

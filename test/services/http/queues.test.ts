@@ -1,0 +1,285 @@
+import { once } from 'node:events';
+import { connect } from 'node:net';
+import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
+import {
+  shareGroupDescribeRequest,
+  shareGroupDescribeResponse,
+} from '../../../protocol/schema/77-share-group-describe.ts';
+import { AclOperation, ResourceType } from '../../../src/broker/metadata/image/acls.ts';
+import { type EmbeddedBroker, startBroker } from '../../../src/index.ts';
+import { cli } from '../../cli/commands/support.ts';
+import { eventually } from '../../support/eventually.ts';
+import { HTTP_NEVER_MS, POLL_TIMEOUT_MS } from '../../support/timeouts.ts';
+import { ALICE, allowAlice, ask, BOB, startSasl, WITH_ACLS } from './logins.ts';
+import { callOn, LONG_WAITS, metric, startHttp } from './support.ts';
+import { Client } from './websocket-client.ts';
+
+let broker: EmbeddedBroker;
+beforeAll(async () => {
+  // Otherwise a WebSocket would miss heartbeats when the clock is advanced.
+  const configs = { ...LONG_WAITS, 'http.listeners': 'http://127.0.0.1:0', 'http.stream.heartbeat.ms': 600_000 };
+  broker = await startBroker({ topics: { jobs: 1 }, configs });
+});
+afterEach(() => broker.reset());
+afterAll(() => broker.close());
+
+const get = (path: string) => callOn(broker.httpUrl, 'GET', path);
+const post = (path: string, body?: object) => callOn(broker.httpUrl, 'POST', `/queues/jobs/${path}`, body);
+const add = (...values: string[]) =>
+  broker.produce(
+    'jobs',
+    values.map((value) => ({ value })),
+  );
+const receive = async (query = '') => (await post(`receive${query}`)).body.messages;
+/** Waits for a message. Without a wait, a slow broker may respond before it has loaded the partition. */
+const awaitMessages = (max = 1) => receive(`?max=${max}&wait=${HTTP_NEVER_MS}`);
+const settle = ({ receipt }: { receipt: string }, outcome?: string) =>
+  post('acknowledge', { receipts: [receipt], outcome });
+
+test('deleting a queue removes its settings, and no other config of the group', async () => {
+  const ownConfigs = async () => (await cli(broker.port, ['config', 'get', 'group', 'jobs'])).stdout;
+  await cli(broker.port, ['config', 'set', 'group', 'jobs', 'share.session.timeout.ms=50000']);
+  await post('settings', { attempts: 3, retryDelayMs: 100, deadLetterTopic: 'dlq.jobs' });
+  await receive();
+  expect(await ownConfigs()).toContain('share.delivery.count.limit');
+  // The consumer behind HTTP leaves its group after 10 s without requests.
+  await broker.clock.advance(10_000);
+  await expect.poll(async () => (await callOn(broker.httpUrl, 'DELETE', '/groups/jobs')).status).toBe(204);
+  expect(await ownConfigs()).toMatch(/^share\.session\.timeout\.ms=50000 .*\n$/);
+});
+
+test('deleting a share group that no queue worker has configured keeps its configs', async () => {
+  await receive();
+  await cli(broker.port, ['config', 'unset', 'group', 'jobs', 'share.isolation.level']);
+  await broker.clock.advance(10_000);
+  await expect.poll(async () => (await callOn(broker.httpUrl, 'DELETE', '/groups/jobs')).status).toBe(204);
+  expect((await cli(broker.port, ['config', 'get', 'group', 'jobs'])).stdout).toContain(
+    'share.auto.offset.reset=earliest',
+  );
+});
+
+describe('receive, acknowledge, extend', () => {
+  test('the first request gets what was sent before, without a wait, and each message once', async () => {
+    await broker.produce('jobs', { key: 'k', value: '{"a":1}', headers: { h: 'v' }, timestamp: broker.clock.now() });
+    await add('b', 'c');
+    const startMs = performance.now();
+    const received = await receive('?format=json');
+    // A fetch waits 500 ms for the state of a new queue. Only a request that took longer may come back empty.
+    const mayBeEmpty = received.length === 0 && performance.now() - startMs >= 500;
+    const [first] = mayBeEmpty ? await receive(`?format=json&wait=${HTTP_NEVER_MS}`) : received;
+    expect(first).toMatchObject({
+      topic: 'jobs',
+      partition: 0,
+      offset: 0,
+      key: 'k',
+      value: { json: { a: 1 } },
+      headers: { h: 'v' },
+      deliveryCount: 1,
+    });
+    expect(first.lockMs).toBeGreaterThan(10_000);
+    expect(await receive('?max=10')).toMatchObject([{ value: 'b' }, { value: 'c' }]);
+    expect(await receive()).toEqual([]);
+    expect(await settle(first)).toMatchObject({ status: 200, body: { results: [{ receipt: first.receipt }] } });
+    expect(await settle(first)).toMatchObject({ status: 409, body: { error: 'INVALID_RECORD_STATE' } });
+    expect((await get('/groups')).body.groups).toMatchObject([{ group: 'jobs', type: 'share', members: 1, lag: 2 }]);
+  });
+
+  test('waiting requests get one new message each, and a released one', async () => {
+    const waiting = [awaitMessages(), awaitMessages(), awaitMessages()];
+    await add('a', 'b');
+    const [first] = await Promise.race(waiting);
+    await settle(first, 'release');
+    const all = (await Promise.all(waiting)).flat().map(({ value, deliveryCount }) => `${value} ${deliveryCount}`);
+    expect(all.sort()).toEqual(['a 1', 'b 1', `${first.value} 2`].sort());
+  });
+
+  test('a lock expires unless it is extended, and the old receipt cannot end the new delivery', async () => {
+    await add('kept', 'dropped');
+    const [kept, dropped] = await awaitMessages(2);
+    await broker.clock.advance(15_000);
+    expect((await post('extend', { receipts: [kept.receipt] })).body.results[0].lockMs).toBeGreaterThan(20_000);
+    await broker.clock.advance(15_000);
+    expect(await awaitMessages(2)).toMatchObject([{ value: 'dropped', deliveryCount: 2 }]);
+    const { body } = await post('acknowledge', { receipts: [dropped.receipt, kept.receipt] });
+    expect(body.results).toEqual([
+      expect.objectContaining({ error: 'INVALID_RECORD_STATE' }),
+      { receipt: kept.receipt },
+    ]);
+    expect((await get('/queues/jobs')).body).toMatchObject({ waiting: 0, inFlight: 1, retrying: 1 });
+  });
+
+  test('of a compressed batch, each request gets its part', async () => {
+    await broker.produce(
+      'jobs',
+      ['a', 'b', 'c', 'd'].map((value) => ({ value })),
+      { compression: 'gzip' },
+    );
+    const [a, , c] = await awaitMessages(3);
+    await Promise.all([settle(a, 'release'), settle(c, 'release')]);
+    const values: string[] = [];
+    while (values.length < 3) for (const { value } of await awaitMessages(3)) values.push(value);
+    expect(values).toEqual(['a', 'c', 'd']);
+  });
+
+  test('an idle worker leaves, and then the queue can be reset', async () => {
+    await add('a');
+    await settle((await awaitMessages())[0]);
+    const reset = () => callOn(broker.httpUrl, 'POST', '/groups/jobs/offsets', { to: 'earliest' });
+    expect((await reset()).body.error).toBe('NON_EMPTY_GROUP');
+    await broker.clock.advance(10_000);
+    await expect.poll(async () => (await reset()).body.offsets).toMatchObject([{ topic: 'jobs', partition: 0, to: 0 }]);
+    expect(await awaitMessages()).toMatchObject([{ value: 'a', deliveryCount: 1 }]);
+  });
+
+  test('mistakes are named', async () => {
+    const told = async (answer: ReturnType<typeof post>) => `${(await answer).status} ${(await answer).body.detail}`;
+    expect(await told(callOn(broker.httpUrl, 'POST', '/queues/mail/receive'))).toBe(
+      "404 there is no topic mail: create it, or name the queue's topics with ?topic=",
+    );
+    expect(await told(settle({ receipt: 'null' }))).toBe('400 "null" is not the receipt of a received message');
+    expect(await told(settle({ receipt: `7.${'A'.repeat(22)}` }))).toMatch(/^400 the receipt is from broker 7/);
+    expect(await told(post('settings', { deadLetterTopic: 'dead' }))).toMatch(/^400 .*use dlq.dead$/);
+    expect(await told(get('/queues/jobs'))).toBe('404 there is no group jobs');
+    await callOn(broker.httpUrl, 'POST', '/groups/jobs/offsets', { to: 'earliest', topic: 'jobs' });
+    expect(await told(post('receive'))).toMatch(/^409 jobs is the name of a group of another type/);
+  });
+});
+
+describe('the state of a queue', () => {
+  test('counts what waits, is in flight and fails, also when no worker is left', async () => {
+    await post('settings', { attempts: 4, retryDelayMs: 60_000 });
+    await add('done', 'failing', 'running', 'waiting', 'waiting too');
+    const [done, failing, running] = await awaitMessages(3);
+    await Promise.all([settle(done), settle(failing, 'release')]);
+    expect((await get('/queues/jobs')).body).toMatchObject({
+      ...{ waiting: 3, inFlight: 1, retrying: 1, attempts: 4, lockMs: 30_000, deadLetterTopic: null },
+      workers: [{ clientId: 'http', inFlight: 1 }],
+      partitions: [{ topic: 'jobs', partition: 0, waiting: 3, inFlight: 1 }],
+      deliveredOften: [{ offset: 1, deliveryCount: 1, state: 'delayed' }],
+    });
+    expect((await cli(broker.port, ['group', 'describe', 'jobs'])).stdout.split('\n').slice(1, 4)).toEqual([
+      'TOPIC  PARTITION  OFFSET  WAITING  IN-FLIGHT  RETRYING',
+      expect.stringMatching(/^jobs +0 +[01] +3 +1 +1$/),
+      'offset 1 of jobs-0 is not done after 1 attempt',
+    ]);
+    await settle(running);
+    await broker.clock.advance(70_000);
+    await expect
+      .poll(async () => (await get('/queues/jobs')).body)
+      .toMatchObject({
+        ...{ waiting: 3, inFlight: 0, workers: [] },
+        deliveredOften: [{ offset: 1, deliveryCount: 1, state: 'waiting', dueMs: null }],
+      });
+  });
+
+  test('a dead letter is sent back with its headers, and a forged one is not', async () => {
+    await post('settings', { deadLetterTopic: 'dlq.jobs' });
+    await broker.produce('jobs', { key: 'k', value: 'v', headers: { h: 'original' } });
+    await broker.produce('secrets', { value: 'other' });
+    await settle((await awaitMessages())[0], 'reject');
+    const [letter] = await broker.waitForRecords('dlq.jobs', 1, POLL_TIMEOUT_MS);
+    expect((await get('/queues/jobs')).body).toMatchObject({ deadLetterTopic: 'dlq.jobs', deadLetters: 1 });
+    expect((await post('send-back', { partition: 0, offset: 0 })).body).toEqual({
+      topic: 'jobs',
+      partition: 0,
+      offset: 1,
+    });
+    const [again] = await awaitMessages();
+    expect([again.key, again.value, again.headers, again.deliveryCount]).toEqual(['k', 'v', { h: 'original' }, 1]);
+    await broker.produce('dlq.jobs', { headers: { ...letter!.headers, '__dlq.errors.topic': 'secrets' } });
+    for (const place of [
+      { partition: 0, offset: 1 },
+      { partition: 0, offset: 9 },
+      { partition: 9, offset: 0 },
+    ]) {
+      expect((await post('send-back', place)).status).toBe(404);
+    }
+  });
+});
+
+describe('a worker over a WebSocket', () => {
+  const connect = (query = '') => Client.open(`${broker.httpUrl}/queues/jobs/ws${query}`);
+
+  test('gets as many messages as it permits, and gives them back when it disconnects', async () => {
+    await add('a', 'b', 'c');
+    const client = await connect();
+    client.send({ type: 'permit', count: 2 });
+    const [ready, a, b] = await client.next(3);
+    expect([ready, a, b]).toMatchObject([{ type: 'ready' }, { type: 'message', value: 'a' }, { value: 'b' }]);
+    client.send({ type: 'extend', receipt: b.receipt });
+    expect(await client.next()).toMatchObject([{ type: 'extended', receipt: b.receipt }]);
+    client.send({ type: 'acknowledge', receipt: a.receipt }, { type: 'acknowledge', receipt: a.receipt });
+    expect(await client.next(2)).toMatchObject([
+      { type: 'acknowledged' },
+      { type: 'refused', problem: { status: 409 } },
+    ]);
+    expect(await awaitMessages()).toMatchObject([{ value: 'c', deliveryCount: 1 }]);
+    client.socket.terminate();
+    expect(await awaitMessages()).toMatchObject([{ value: 'b', deliveryCount: 2 }]);
+  });
+
+  test('is told of an invalid frame and of a missing topic', async () => {
+    const client = await connect();
+    await client.next();
+    client.send({ type: 'acknowledge', receipt: 'r', outcome: 'done' });
+    const [[code], [frame]] = await Promise.all([once(client.socket, 'close'), client.next()]);
+    expect([code, frame.problem.detail]).toEqual([1008, 'outcome is one of accept, release, reject, not "done"']);
+    expect(await (await connect('?topic=none')).next()).toMatchObject([{ type: 'problem', problem: { status: 404 } }]);
+  });
+});
+
+test("logins and ACLs apply, and a receipt is only its user's", async () => {
+  const http = await startSasl({ ...WITH_ACLS, 'share.coordinator.state.topic.num.partitions': '1' });
+  const as = (user: string | undefined, path: string, body = {}) => ask(http, `/queues/jobs/${path}`, user, body);
+  await ask(http, '/produce', BOB, { topic: 'jobs', records: [{ value: 'a' }, { value: 'b' }] });
+  const [ofBob] = (await as(BOB, 'receive?wait=30000')).body.messages;
+  expect((await as(undefined, 'receive')).status).toBe(401);
+  await allowAlice(http, [[ResourceType.TOPIC, 'jobs', AclOperation.DESCRIBE]]);
+  expect((await as(ALICE, 'receive')).body.error).toBe('GROUP_AUTHORIZATION_FAILED');
+  expect((await ask(http, '/queues/jobs', ALICE)).status).toBe(403);
+  await allowAlice(http, [[ResourceType.GROUP, 'jobs', AclOperation.READ]]);
+  expect((await as(ALICE, 'receive')).body.error).toBe('TOPIC_AUTHORIZATION_FAILED');
+  await allowAlice(http, [[ResourceType.TOPIC, 'jobs', AclOperation.READ]]);
+  expect((await as(ALICE, 'receive?wait=30000')).body.messages).toMatchObject([{ value: 'b' }]);
+  expect((await ask(http, '/queues/jobs', ALICE)).body).toMatchObject({ inFlight: 2, attempts: null });
+  expect((await as(ALICE, 'settings', { attempts: 2 })).status).toBe(403);
+  expect((await as(ALICE, 'acknowledge', { receipts: [ofBob.receipt] })).status).toBe(409);
+  expect((await as(BOB, 'acknowledge', { receipts: [ofBob.receipt] })).status).toBe(200);
+});
+
+test('a lack of memory does not use up the attempts of a message', async () => {
+  const http = await startHttp({
+    'http.max.in.flight.bytes': '20000',
+    'share.coordinator.state.topic.num.partitions': '1',
+    'offsets.topic.num.partitions': '1',
+  });
+  await http.call('POST', '/produce', { topic: 'jobs', value: 'x'.repeat(5000) });
+  const heldBytes = () => metric(http, 'samsa_http_in_flight_bytes');
+  const upload = connect(http.httpPort, '127.0.0.1');
+  upload.write(
+    'POST /produce HTTP/1.1\r\nhost: localhost\r\ncontent-type: application/json\r\ncontent-length: 15000\r\n\r\n',
+  );
+  await expect.poll(heldBytes).toBeGreaterThanOrEqual(15_000);
+  // More often than the queue has attempts.
+  for (let count = 0; count < 6; count++)
+    expect((await http.call('POST', '/queues/jobs/receive?wait=30000')).status).toBe(503);
+  upload.destroy();
+  await expect.poll(heldBytes).toBe(0);
+  expect((await http.call('POST', '/queues/jobs/receive?wait=30000')).body.messages).toMatchObject([
+    { deliveryCount: 2 },
+  ]);
+});
+
+test('a request that waits for messages leaves its place in http.max.in.flight.requests to others', async () => {
+  const http = await startHttp({ ...LONG_WAITS, 'http.max.in.flight.requests': '1' });
+  const client = http.broker.localClient({});
+  await client.createTopics([{ name: 'jobs', numPartitions: 1, replicationFactor: 1 }]);
+  const waiting = http.call('POST', `/queues/jobs/receive?wait=${HTTP_NEVER_MS}`);
+  // The request waits when its consumer has joined the group.
+  const describeGroup = [shareGroupDescribeRequest, shareGroupDescribeResponse] as const;
+  const members = async () => (await client.request(describeGroup, 1, { groupIds: ['jobs'] })).groups[0]!.members;
+  await eventually(async () => expect(await members()).toHaveLength(1));
+  expect((await http.call('GET', '/topics')).status).toBe(200);
+  await client.produce('jobs', [{ value: 'a' }]);
+  expect((await waiting).body.messages).toMatchObject([{ value: 'a' }]);
+});

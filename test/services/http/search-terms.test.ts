@@ -1,0 +1,80 @@
+/** The language of searches, as docs/http.md describes it. */
+import { expect, test } from 'vitest';
+import { batchFilterOf, filterOf } from '../../../src/services/http/search/filter.ts';
+import { contentOf } from '../../../src/services/http/search/searched-message.ts';
+
+const MESSAGES: Readonly<Record<string, readonly [key: string | null, value: string | null, source?: string]>> = {
+  paid: ['customer-7', '{"status":"paid","amount":4.50,"customer":{"city":"Kraków"},"id":"ord_1234"}', 'web'],
+  unpaid: ['customer-70', '{"status":"unpaid","amount":120,"items":[{"tea":"Assam"},{"tea":"Earl Grey"}]}', 'app'],
+  escaped: ['{"shop":3}', String.raw`{"customer": {"city": "Krak\u00f3w"}, "log.level": "ERROR", "gift": true}`],
+  large: [null, '{"id":12345678901234567891,"note":null,"amount":"100"}'],
+  text: [null, 'level:error connection lost to https://example.org/a at -5 °C'],
+  tombstone: ['gone', null],
+};
+
+function found(search: string): string[] {
+  const [matches, mayBeIn] = [filterOf(search), batchFilterOf(search)];
+  const bytes = (text: string | null) => (text === null ? null : Buffer.from(text));
+  return Object.entries(MESSAGES).flatMap(([name, [key, value, source]]) => {
+    const headers = source === undefined ? [] : [{ key: 'source', value: bytes(source) }];
+    if (!matches(contentOf({ key: bytes(key), value: bytes(value), headers }))) return [];
+    expect(mayBeIn(Buffer.from(`${key}${value}source${source}`)), `the batch of ${name}`).toBe(true);
+    return [name];
+  });
+}
+
+test.each<[string, string]>([
+  ['PAID', 'paid unpaid'],
+  ['paid assam', 'unpaid'],
+  ['lost connection', 'text'],
+  ['"lost connection"', ''],
+  ['"connection lost"', 'text'],
+  ['kraków', 'paid escaped'],
+  ['status:paid', 'paid'],
+  ['"status": "paid",', 'paid'],
+  ['customer.city:Kraków', 'paid escaped'],
+  ['city:Kraków', ''],
+  ['customer:Kraków', 'paid escaped'],
+  ['items.tea:grey', 'unpaid'],
+  ['items.tea:"earl grey"', 'unpaid'],
+  ['log.level:error', 'escaped'],
+  ['level:error', 'text'],
+  ['gift:true', 'escaped'],
+  ['note:null', 'large'],
+  ['amount:4.5', 'paid'],
+  ['amount:4', ''],
+  ['amount:>100', 'unpaid'],
+  ['amount:>=100', 'unpaid large'],
+  ['amount:<100', 'paid'],
+  ['id:12345678901234567891', 'large'],
+  ['id:12345678901234567892', ''],
+  ['key:customer-7', 'paid'],
+  ['key.shop:3', 'escaped'],
+  ['value:null', 'large tombstone'],
+  ['source:web', 'paid'],
+  ['header.source:app', 'unpaid'],
+  ['https://example.org/a', 'text'],
+  ['-5', 'text'],
+  ['customer -status:paid', 'unpaid escaped'],
+  [String.raw`/ord_\d{4}"/`, 'paid'],
+  ['/ASSAM/', ''],
+  ['/ASSAM/i', 'unpaid'],
+  ['/lost to/', 'text'],
+  ['key:/^customer-7$/', 'paid'],
+  ['-/[a-z]{5}/', 'tombstone'],
+  ['"/a"', 'text'],
+])('%s finds: %s', (search, names) => expect(found(search).join(' ')).toBe(names));
+
+test('a search that cannot be used is refused with the reason', () => {
+  expect(() => filterOf(String.raw`/(a)\1/`)).toThrow(/cannot be used as a regular expression.*put it in quotes/);
+  expect(() => filterOf('a '.repeat(21))).toThrow('20 terms');
+  expect(() => filterOf('/a/ '.repeat(5))).toThrow('4 regular expressions');
+});
+
+test('JSON that is nested deeper than the stack is searched', () => {
+  expect(filterOf('a:7')([null, `{"a":${'['.repeat(50_000)}7${']'.repeat(50_000)}}`])).toBe(true);
+});
+
+test('a regular expression finds a match of any length', () => {
+  expect(filterOf('/^xa+y$/')([null, `x${'a'.repeat(100_000)}y`])).toBe(true);
+});

@@ -1,0 +1,93 @@
+import { expect, test, vi } from 'vitest';
+import type { ConsumedMessage } from '../../../src/client/messages.ts';
+import { Scheduler } from '../../../src/common/async/scheduler.ts';
+import { SimulatedClock } from '../../../src/common/platform/clock.ts';
+import { InlineSandbox, SandboxError } from '../../../src/common/platform/workers/sandbox.ts';
+import { search } from '../../../src/services/http/search/search.ts';
+import type { MessageReader } from '../../../src/services/http/topic-reader.ts';
+
+/** Endless messages, all in the same memory. Each read takes `readMs`. */
+class EndlessReader implements MessageReader {
+  readonly clock = new SimulatedClock();
+  readonly memory = Buffer.from('needle'.repeat(1000));
+  readonly offsets = new Map([[0, 0]]);
+  readonly leftOut = 0;
+  readonly #readMs: number;
+
+  constructor(readMs: number) {
+    this.#readMs = readMs;
+  }
+
+  async read(): Promise<ConsumedMessage[]> {
+    await this.clock.advance(this.#readMs);
+    const offset = this.offsets.get(0)!;
+    this.offsets.set(0, offset + 10);
+    return Array.from({ length: 10 }, (_, at) => ({
+      ...{ topic: 't', partition: 0, offset: offset + at, timestamp: 0 },
+      ...{ key: null, value: this.memory.subarray(0, 6), headers: [] },
+    }));
+  }
+
+  unread([first]: readonly ConsumedMessage[]): void {
+    if (first !== undefined) this.offsets.set(0, first.offset);
+  }
+
+  async hasMore(): Promise<boolean> {
+    return true;
+  }
+}
+
+/** Runs tasks inline, with `maxMs` as their time for messages. Each takes `taskMs` on the reader's clock. */
+function find(
+  reader: EndlessReader,
+  text: string,
+  maxWaitMs = 0,
+  { maxMs = Number.POSITIVE_INFINITY, taskMs = 0 } = {},
+) {
+  const { clock } = reader;
+  const sandbox = new InlineSandbox();
+  const run = sandbox.run.bind(sandbox);
+  sandbox.run = async (task, input, options) => {
+    await clock.advance(taskMs);
+    return run(task, { ...input, maxMs }, options);
+  };
+  const limits = { maxMessages: 15, maxBytes: 1_000_000, maxWaitMs, turn: 0 };
+  return search(reader, text, limits, { clock, slices: new Scheduler(clock).slices().begin(), sandbox, owner: 'a' });
+}
+
+test('a search ends after half a second, or the time that the client wants to wait', async () => {
+  expect(await find(new EndlessReader(100), 'other')).toEqual({ messages: [], searched: 50 });
+  expect(await find(new EndlessReader(100), 'other', 2_000)).toEqual({ messages: [], searched: 200 });
+});
+
+test('a search examines what it has read, even if the fetch took longer than its time budget', async () => {
+  expect(await find(new EndlessReader(600), 'other')).toEqual({ messages: [], searched: 10 });
+});
+
+test('a search with an expensive pattern still ends in the middle of what it has read', async () => {
+  const reader = new EndlessReader(1);
+  const message = { topic: 't', partition: 0, timestamp: 0, key: null, headers: [], value: Buffer.from('a') };
+  reader.read = async () => Array.from({ length: 5000 }, (_, offset) => ({ ...message, offset }));
+  const { searched } = await find(reader, '/b+/', 0, { maxMs: 0, taskMs: 100 });
+  expect(searched).toBe(5);
+  expect(reader.offsets.get(0)).toBe(searched);
+});
+
+test('found messages are stored without their batches, and the rest is read again', async () => {
+  const reader = new EndlessReader(1);
+  const { messages, searched } = await find(reader, 'NEEDLE');
+  expect([messages.length, searched, reader.offsets.get(0)]).toEqual([15, 15, 15]);
+  expect(messages.every(({ value }) => String(value) === 'needle')).toBe(true);
+  expect(messages.every(({ value }) => value!.buffer !== reader.memory.buffer)).toBe(true);
+});
+
+test('a search is refused if one message takes too long', async () => {
+  const reader = new EndlessReader(1);
+  const message = { topic: 't', partition: 0, offset: 7, timestamp: 0, key: null, headers: [] };
+  reader.read = async () => [{ ...message, value: Buffer.from('a') }];
+  const sandbox = new InlineSandbox();
+  vi.spyOn(sandbox, 'run').mockResolvedValueOnce([]).mockRejectedValue(new SandboxError('TIMEOUT', 'too slow'));
+  const ports = { clock: reader.clock, slices: new Scheduler(reader.clock).slices(), sandbox, owner: 'a' };
+  const limits = { maxMessages: 1, maxBytes: 1, maxWaitMs: 0, turn: 0 };
+  await expect(search(reader, '/b/', limits, ports)).rejects.toThrow('message 0:7');
+});

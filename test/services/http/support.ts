@@ -1,0 +1,159 @@
+import { onTestFinished } from 'vitest';
+import { createPartitionsRequest, createPartitionsResponse } from '../../../protocol/schema/37-create-partitions.ts';
+import { loadBrokerConfig } from '../../../src/broker/config/load-broker-config.ts';
+import type { Broker } from '../../../src/broker/node/broker.ts';
+import type { LocalClient } from '../../../src/client/local/local-client.ts';
+import type { Clock } from '../../../src/common/platform/clock.ts';
+import { type Logger, silentLogger } from '../../../src/common/platform/logging/logger.ts';
+import type { Tracing } from '../../../src/common/platform/tracing.ts';
+import { HttpServer } from '../../../src/services/http/server/http-server.ts';
+import { type Finish, shared } from '../../support/shared.ts';
+import { startTestBroker, type TestBroker } from '../../support/test-broker.ts';
+import { HTTP_NEVER_MS, NEVER_MS } from '../../support/timeouts.ts';
+
+export interface TestHttp extends TestBroker {
+  readonly http: HttpServer;
+  readonly url: string;
+  readonly httpPort: number;
+  /** JSON in, JSON out. */
+  call(method: string, path: string, body?: unknown): Promise<Answer>;
+}
+
+export interface Answer {
+  readonly status: number;
+  readonly headers: Headers;
+  // biome-ignore lint/suspicious/noExplicitAny: what a test expects of it is what it is held against
+  readonly body: any;
+}
+
+export interface TestHttpOptions {
+  /** Told the bytes of the values that HTTP fetched from the broker. */
+  readonly onFetched?: (bytes: number) => void;
+  /** May change what the broker's clients do, each when it is made. */
+  readonly onClient?: (client: LocalClient) => void;
+  /** Of the HTTP server. */
+  readonly clock?: Clock;
+  readonly brokerClock?: Clock;
+  readonly logger?: Logger;
+  readonly tracing?: Tracing;
+  readonly finish?: Finish;
+}
+
+/** Settings that allow `wait=${HTTP_NEVER_MS}`. */
+export const LONG_WAITS = { 'http.consume.max.wait.ms': String(HTTP_NEVER_MS) };
+
+/** Settings with which a member that does not leave its group stays in it for the rest of the test. */
+export const ENDLESS_SESSIONS = {
+  'group.consumer.session.timeout.ms': String(NEVER_MS),
+  'group.consumer.max.session.timeout.ms': String(NEVER_MS),
+};
+
+/** A broker with HTTP on a free port, stopped with the test. */
+export async function startHttp(
+  settings: Record<string, string> = {},
+  {
+    onFetched,
+    onClient,
+    clock,
+    brokerClock,
+    logger = silentLogger,
+    tracing,
+    finish = onTestFinished,
+  }: TestHttpOptions = {},
+): Promise<TestHttp> {
+  const ports = { tracing, ...(brokerClock === undefined ? {} : { clock: brokerClock }) };
+  const broker = await startTestBroker(settings, undefined, undefined, ports, finish);
+  const { config } = loadBrokerConfig({
+    set: Object.entries({ 'http.listeners': 'http://127.0.0.1:0', ...settings }).map(
+      ([key, value]) => `${key}=${value}`,
+    ),
+  });
+  const http = await HttpServer.start({
+    config,
+    broker: withClients(broker.broker, onFetched === undefined ? onClient : (client) => watch(client, onFetched)),
+    ...(clock === undefined ? {} : { clock }),
+    logger,
+    tracing,
+  });
+  finish(() => http.stop());
+  const { port: httpPort } = http.listeners[0]!;
+  const url = `http://127.0.0.1:${httpPort}`;
+  return { ...broker, http, url, httpPort, call: (...request) => callOn(url, ...request) };
+}
+
+/** `startHttp` for tests that share brokers (`shared`), and so do not stop them. Those with options get their own. */
+export function sharedHttp(common: TestHttpOptions = {}): typeof startHttp {
+  const get = shared(
+    (settings, finish) => startHttp(settings, { ...common, finish }),
+    async ({ http, broker }) => {
+      await http.reset();
+      await broker.reset();
+    },
+  );
+  return (settings, options = {}) => (Object.keys(options).length === 0 ? get(settings) : startHttp(settings, options));
+}
+
+export async function addPartitions({ broker }: TestHttp, name: string, count: number): Promise<void> {
+  const client = broker.localClient();
+  const topics = [{ name, count, assignments: null }];
+  const request = { topics, timeoutMs: NEVER_MS, validateOnly: false };
+  const { results } = await client.request([createPartitionsRequest, createPartitionsResponse], 3, request);
+  if (results[0]!.errorCode !== 0) throw new Error(`CreatePartitions was answered ${results[0]!.errorCode}`);
+  await client.close();
+}
+
+/** What `/metrics` says of one that has no labels. */
+export async function metric({ url }: Pick<TestHttp, 'url'>, name: string): Promise<number> {
+  const text = await (await fetch(`${url}/metrics`)).text();
+  return Number(new RegExp(`^${name} (.*)$`, 'm').exec(text)?.[1]);
+}
+
+function withClients(broker: Broker, onClient: (client: LocalClient) => void = () => {}) {
+  return {
+    settings: broker.settings,
+    credentials: broker.credentials,
+    authorizer: broker.authorizer,
+    audit: broker.audit,
+    quotas: broker.quotas,
+    certificates: broker.certificates,
+    onConfigs: (follower: Parameters<Broker['onConfigs']>[0]) => broker.onConfigs(follower),
+    metrics: () => broker.metrics(),
+    problems: () => broker.problems(),
+    watchActivity: () => broker.watchActivity(),
+    report: (...report: Parameters<Broker['report']>) => broker.report(...report),
+    advertisedListeners: broker.advertisedListeners,
+    scheduler: broker.scheduler,
+    executor: broker.executor,
+    sandbox: broker.sandbox,
+    clusterId: broker.clusterId,
+    localClient(options: Parameters<Broker['localClient']>[0]) {
+      const client = broker.localClient(options);
+      onClient(client);
+      return client;
+    },
+  };
+}
+
+function watch(client: LocalClient, onFetched: (bytes: number) => void): void {
+  const fetch = client.fetch.bind(client);
+  client.fetch = async (request) => {
+    const fetched = await fetch(request);
+    const messages = fetched.flatMap((partition) => partition.messages);
+    onFetched(messages.reduce((sum, { value }) => sum + (value?.length ?? 0), 0));
+    return fetched;
+  };
+}
+
+export async function callOn(url: string, method: string, path: string, body?: unknown): Promise<Answer> {
+  const response = await fetch(`${url}${path}`, {
+    method,
+    ...(body === undefined
+      ? {}
+      : {
+          headers: { 'content-type': 'application/json' },
+          body: typeof body === 'string' ? body : JSON.stringify(body),
+        }),
+  });
+  const text = await response.text();
+  return { status: response.status, headers: response.headers, body: text === '' ? undefined : JSON.parse(text) };
+}

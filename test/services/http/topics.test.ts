@@ -1,0 +1,52 @@
+import { describe, expect, test } from 'vitest';
+import { AclOperation, CLUSTER_NAME, ResourceType } from '../../../src/broker/metadata/image/acls.ts';
+import * as api from '../../support/apis.ts';
+import { NEVER_MS } from '../../support/timeouts.ts';
+import { ALICE, allowAlice, ask, BOB, sharedSasl, WITH_ACLS } from './logins.ts';
+import { sharedHttp } from './support.ts';
+
+const startHttp = sharedHttp();
+const startSasl = sharedSasl();
+
+/** The size of a batch with one record whose value has one byte: its head, and eight bytes for the record. */
+const BATCH_BYTES = 61 + 8;
+
+describe('GET /topics?sizes=true', () => {
+  test('has the messages, the sum of the latest offsets, and the bytes of each topic', async () => {
+    const { call, connect } = await startHttp();
+    await call('POST', '/topics', { name: 'empty', partitions: 3 });
+    await call('POST', '/topics', { name: 'full', partitions: 2 });
+    for (const partition of [0, 0, 0, 1]) await call('POST', '/produce', { topic: 'full', value: 'x', partition });
+    const admin = await connect();
+    await admin.request(api.deleteRecords, 2, {
+      topics: [{ name: 'full', partitions: [{ partitionIndex: 0, offset: 2 }] }],
+      timeoutMs: NEVER_MS,
+    });
+    const { topics } = (await call('GET', '/topics?sizes=true')).body;
+    expect(topics).toMatchObject([
+      { name: 'empty', partitions: 3, messages: 0, written: 0, bytes: 0 },
+      { name: 'full', partitions: 2, messages: 2, written: 4, bytes: 4 * BATCH_BYTES },
+    ]);
+    expect((await call('GET', '/topics')).body.topics[0]).not.toHaveProperty('messages');
+  });
+
+  test('leaves out what the user may not see', async () => {
+    const http = await startSasl(WITH_ACLS);
+    for (const name of ['hers', 'his']) await ask(http, '/topics', BOB, { name, partitions: 1 });
+    await allowAlice(http, [[ResourceType.TOPIC, 'hers', AclOperation.DESCRIBE]]);
+    const sizes = async () => (await ask(http, '/topics?sizes=true', ALICE)).body.topics;
+    // Kafka tells the sizes of logs to those who may describe the cluster.
+    expect(await sizes()).toMatchObject([{ name: 'hers', messages: 0, written: 0, bytes: null }]);
+    await allowAlice(http, [[ResourceType.CLUSTER, CLUSTER_NAME, AclOperation.DESCRIBE]]);
+    expect(await sizes()).toMatchObject([{ name: 'hers', messages: 0, written: 0, bytes: 0 }]);
+  });
+});
+
+test('GET /topics/{name} needs DESCRIBE alone, and DESCRIBE_CONFIGS for the configs', async () => {
+  const http = await startSasl(WITH_ACLS);
+  await ask(http, '/topics', BOB, { name: 'hers', partitions: 1, configs: { 'retention.ms': 5000 } });
+  await allowAlice(http, [[ResourceType.TOPIC, 'hers', AclOperation.DESCRIBE]]);
+  expect((await ask(http, '/topics/hers', ALICE)).body).toMatchObject({ partitions: [{ latest: 0 }], configs: null });
+  await allowAlice(http, [[ResourceType.TOPIC, 'hers', AclOperation.DESCRIBE_CONFIGS]]);
+  expect((await ask(http, '/topics/hers', ALICE)).body.configs).toEqual({ 'retention.ms': '5000' });
+});

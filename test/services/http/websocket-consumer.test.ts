@@ -1,0 +1,235 @@
+import { EventEmitter, getEventListeners, setMaxListeners } from 'node:events';
+import { describe, expect, test } from 'vitest';
+import type { WebSocket } from 'ws';
+import type { ConsumedMessage } from '../../../src/client/messages.ts';
+import { Scheduler } from '../../../src/common/async/scheduler.ts';
+import { SystemClock } from '../../../src/common/platform/clock.ts';
+import type { HttpContext } from '../../../src/services/http/context.ts';
+import { lifeOf } from '../../../src/services/http/server/lifecycle.ts';
+import type { TopicReader } from '../../../src/services/http/topic-reader.ts';
+import { WebSocketConsumer } from '../../../src/services/http/websocket/consumer.ts';
+import { jsonWire } from '../../../src/services/http/websocket/json.ts';
+import type { Delivery } from '../../../src/services/http/websocket/wire.ts';
+import { eventually } from '../../support/eventually.ts';
+import { sharedHttp } from './support.ts';
+import { Client } from './websocket-client.ts';
+
+const startHttp = sharedHttp();
+
+const message = (partition: number, offset: number): ConsumedMessage => ({
+  ...{ topic: 't', partition, offset, timestamp: 0, key: null, headers: [] },
+  value: Buffer.from(`${offset}`),
+});
+
+/** A socket that is open until it is closed, whose client takes everything, or nothing. */
+class OpenSocket extends EventEmitter {
+  readonly OPEN = 1;
+  readyState = 1;
+  readonly sent: string[] = [];
+  readonly #isRead: boolean;
+  onSent: (frame: string) => void = () => {};
+
+  constructor(isRead = true) {
+    super();
+    this.#isRead = isRead;
+  }
+
+  send(frame: string, done: () => void): void {
+    this.sent.push(frame);
+    this.onSent(frame);
+    if (this.#isRead) setImmediate(done);
+  }
+
+  close(): void {
+    this.readyState = 2;
+  }
+}
+
+/** A consumer of these reads, whose client has permitted them all. */
+function consumerOf(socket: OpenSocket, reads: ConsumedMessage[][], wire = jsonWire()): WebSocketConsumer {
+  const offsets = new Map(reads.flat().map(({ partition }) => [partition, 0]));
+  const reader = {
+    offsets,
+    async read() {
+      const messages = reads.shift() ?? [];
+      for (const { partition, offset } of messages) offsets.set(partition, offset + 1);
+      return messages;
+    },
+  };
+  const consumer = new WebSocketConsumer({
+    ...{ socket: socket as unknown as WebSocket, wire, acknowledges: true },
+    context: {
+      clock: new SystemClock(),
+      scheduler: new Scheduler(new SystemClock()),
+      config: { httpStreamBufferBytes: 1, httpStreamHeartbeatMs: 1 },
+      nextTurn: () => 0,
+    } as HttpContext,
+    signal: new AbortController().signal,
+    keep: async () => true,
+  });
+  consumer.assign(reader as unknown as TopicReader);
+  socket.emit('message', Buffer.from('{"type":"permit","count":100}'), false);
+  return consumer;
+}
+
+/** Serves these reads to a client that answers each message with that frame, until one cannot be said. */
+async function serveUntilUnspeakable(
+  reads: ConsumedMessage[][],
+  answer: 'ack' | 'nack',
+  isUnspeakable: (delivery: Delivery) => boolean,
+) {
+  const socket = new OpenSocket();
+  socket.onSent = (frame) => {
+    const { type, id } = JSON.parse(frame);
+    if (type !== 'message') return;
+    queueMicrotask(() => socket.emit('message', Buffer.from(JSON.stringify({ type: answer, id })), false));
+  };
+  const wire = jsonWire();
+  const consumer = consumerOf(socket, reads, {
+    ...wire,
+    message(delivery, executor) {
+      if (isUnspeakable(delivery)) throw new RangeError('Maximum call stack size exceeded');
+      return wire.message(delivery, executor);
+    },
+  });
+  await consumer.serve();
+  expect(JSON.parse(socket.sent.at(-1)!).type).toBe('problem');
+  return consumer;
+}
+
+describe('for a client that takes nothing', () => {
+  const messages = Array.from({ length: 50 }, (_, offset) => message(0, offset));
+
+  async function served(): Promise<OpenSocket> {
+    const socket = new OpenSocket(false);
+    const delivered = new Promise<void>((resolve) => {
+      socket.onSent = () => socket.sent.length === messages.length && resolve();
+    });
+    void consumerOf(socket, [messages, [message(0, 50)]]).serve();
+    await delivered;
+    return socket;
+  }
+  const typesBehindMessages = ({ sent }: OpenSocket) =>
+    sent.slice(messages.length).map((each) => JSON.parse(each).type);
+
+  test('a flood of frames that are none is one problem, and the end', async () => {
+    const socket = await served();
+    for (let sent = 0; sent < 1000; sent++) socket.emit('message', Buffer.from('{'), false);
+    await new Promise(setImmediate);
+    expect(typesBehindMessages(socket)).toEqual(['problem']);
+    expect(socket.readyState).not.toBe(socket.OPEN);
+  });
+
+  test('many acknowledgements are one position', async () => {
+    const socket = await served();
+    for (const { offset } of messages) {
+      socket.emit('message', Buffer.from(`{"type":"ack","id":"0:${offset}"}`), false);
+      await new Promise(setImmediate);
+    }
+    expect(typesBehindMessages(socket)).toEqual(['position']);
+  });
+});
+
+describe('a message that cannot be encoded is not skipped: the position stays before it', () => {
+  test('and before the messages read with it', async () => {
+    const reads = [
+      [message(0, 0), message(0, 1)],
+      [message(0, 2), message(0, 3), message(1, 0)],
+    ];
+    const consumer = await serveUntilUnspeakable(reads, 'ack', ({ message: { offset } }) => offset === 2);
+    expect(consumer.position()).toEqual(
+      new Map([
+        [0, 2],
+        [1, 0],
+      ]),
+    );
+  });
+
+  test('and before the messages that were to be redelivered with it', async () => {
+    const consumer = await serveUntilUnspeakable(
+      [[message(0, 0), message(1, 0)]],
+      'nack',
+      ({ message: { partition }, redelivery }) => partition === 0 && redelivery > 0,
+    );
+    expect(consumer.position()).toEqual(
+      new Map([
+        [0, 0],
+        [1, 0],
+      ]),
+    );
+  });
+});
+
+describe('abort signals of the server do not keep disconnected clients in memory', () => {
+  /** What Node notes in a signal of those that `AbortSignal.any` has made of it. */
+  const dependants = (signal: AbortSignal): number => {
+    const symbol = Object.getOwnPropertySymbols(signal).find((each) => each.description === 'kDependantSignals');
+    return symbol === undefined ? 0 : (Reflect.get(signal, symbol)?.size ?? 0);
+  };
+
+  test('Node lists the dependants of AbortSignal.any, on which these tests rely', () => {
+    const lasting = new AbortController();
+    for (let i = 0; i < 10; i++) AbortSignal.any([lasting.signal, new AbortController().signal]);
+    expect(dependants(lasting.signal)).toBeGreaterThan(0);
+  });
+
+  test('after 1,000 clients have ended in different ways', () => {
+    const stopping = new AbortController();
+    setMaxListeners(0, stopping.signal);
+    const clients = Array.from({ length: 1000 }, () => new EventEmitter());
+    const lives = clients.map((client) => lifeOf(client, stopping.signal));
+    for (const client of clients.slice(1)) client.emit('close');
+    expect(lives.map(({ aborted }) => aborted)).toEqual(lives.map((_, at) => at > 0));
+    expect(getEventListeners(stopping.signal, 'abort')).toHaveLength(1);
+    expect(dependants(stopping.signal)).toBe(0);
+    stopping.abort(new Error('the server stops'));
+    expect(lives[0]!.reason).toEqual(new Error('the server stops'));
+  });
+
+  test('of reads, streams, WebSockets and requests', { tags: 'long' }, async () => {
+    let stopping: AbortSignal | undefined;
+    const { call, url } = await startHttp(
+      {},
+      {
+        onClient(client) {
+          const fetch = client.fetch.bind(client);
+          client.fetch = (request) => {
+            // The first one is of a `/consume`, which is given the server's own.
+            stopping ??= request.signal;
+            return fetch(request);
+          };
+        },
+      },
+    );
+    await call('POST', '/topics', { name: 't', partitions: 1 });
+    await call('GET', '/consume?topic=t');
+    // Loads the REST Proxy, which has a listener of its own.
+    await call('GET', '/brokers');
+    const before = getEventListeners(stopping!, 'abort').length;
+    for (let i = 0; i < 5; i++) {
+      const client = await Client.consume(`${url}/topics/t/consume/ws`);
+      client.send({ type: 'permit', count: 100 });
+      for (let sent = 0; sent < 5; sent++) {
+        await call('POST', '/produce', { topic: 't', value: 'x' });
+        await client.next();
+      }
+      client.socket.terminate();
+      const member = await Client.open(`${url}/topics/t/consume/ws?group=g${i}`);
+      await member.next();
+      member.socket.terminate();
+      const gone = new AbortController();
+      await fetch(`${url}/topics/t/stream`, { signal: gone.signal });
+      gone.abort();
+      const headers = { 'content-type': 'application/vnd.kafka.v2+json' };
+      const instance = { name: 'i', 'auto.offset.reset': 'earliest' };
+      await fetch(`${url}/consumers/c${i}`, { method: 'POST', headers, body: JSON.stringify(instance) });
+      const path = `${url}/consumers/c${i}/instances/i`;
+      const partitions = [{ topic: 't', partition: 0 }];
+      await fetch(`${path}/assignments`, { method: 'POST', headers, body: JSON.stringify({ partitions }) });
+      expect((await fetch(`${path}/records`)).status).toBe(200);
+      await fetch(path, { method: 'DELETE' });
+    }
+    expect(dependants(stopping!)).toBe(0);
+    await eventually(() => expect(getEventListeners(stopping!, 'abort')).toHaveLength(before));
+  });
+});

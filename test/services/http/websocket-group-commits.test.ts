@@ -1,0 +1,42 @@
+import { expect, test } from 'vitest';
+import { ErrorCode } from '../../../protocol/errors.ts';
+import { GroupMembership } from '../../../src/services/http/websocket/group-membership.ts';
+import { startTestBroker } from '../../support/test-broker.ts';
+import { NEVER_MS } from '../../support/timeouts.ts';
+import { watchedClient } from '../../support/watched-client.ts';
+
+test('a repeated commit does not overwrite a later one', async () => {
+  const { broker } = await startTestBroker();
+  const client = broker.localClient();
+  await client.produce('t', [{ value: 'a' }]);
+  let refusals = 2;
+  const sent: number[] = [];
+  const watched = watchedClient(client, async (request, body) => {
+    if (request !== 'OffsetCommitRequest') return undefined;
+    const { topics } = body as { topics: { partitions: { committedOffset: number }[] }[] };
+    const { committedOffset } = topics[0]!.partitions[0]!;
+    sent.push(committedOffset);
+    if (committedOffset !== 1 || refusals-- === 0) return undefined;
+    const errorCode = ErrorCode.COORDINATOR_LOAD_IN_PROGRESS;
+    return { topics: [{ name: 't', partitions: [{ partitionIndex: 0, errorCode }] }] };
+  });
+  const left = new AbortController();
+  let isJoined = (): void => {};
+  const joined = new Promise<void>((resolve) => {
+    isJoined = resolve;
+  });
+  const membership = new GroupMembership({
+    cluster: watched.cluster.apart(),
+    ...{ groupId: 'g', topic: 't', sessionTimeoutMs: NEVER_MS, signal: left.signal },
+    onAssigned: async () => isJoined(),
+    onRevoking: () => new Map(),
+    onRevoked: () => {},
+  });
+  const running = membership.run();
+  await joined;
+  const commits = [1, 2].map((offset) => membership.commit(new Map([[0, offset]])));
+  expect(await Promise.all(commits)).toEqual([true, true]);
+  expect(sent).toEqual([1, 1, 1, 2]);
+  left.abort();
+  await running;
+});

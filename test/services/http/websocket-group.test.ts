@@ -1,0 +1,328 @@
+import { once } from 'node:events';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { ErrorCode } from '../../../protocol/errors.ts';
+import { offsetCommitRequest } from '../../../protocol/schema/08-offset-commit.ts';
+import { offsetFetchRequest, offsetFetchResponse } from '../../../protocol/schema/09-offset-fetch.ts';
+import { joinGroupRequest, joinGroupResponse } from '../../../protocol/schema/11-join-group.ts';
+import { heartbeatRequest } from '../../../protocol/schema/12-heartbeat.ts';
+import { findGroup } from '../../../src/client/groups/groups.ts';
+import type { LocalClient } from '../../../src/client/local/local-client.ts';
+import { SystemClock } from '../../../src/common/platform/clock.ts';
+import { PacedClock } from '../../../src/common/platform/paced-clock.ts';
+import { ShortTimersClock } from '../../support/clocks.ts';
+import { eventually } from '../../support/eventually.ts';
+import {
+  ENDLESS_SESSIONS,
+  sharedHttp,
+  startHttp as startOwnHttp,
+  type TestHttp,
+  type TestHttpOptions,
+} from './support.ts';
+import { Client } from './websocket-client.ts';
+
+const startHttp = sharedHttp();
+
+/** Members beat often, and so hear of a rebalance soon. */
+const BRISK = {
+  classic: {
+    'group.coordinator.rebalance.protocols': 'classic',
+    'group.min.session.timeout.ms': '1000',
+    'group.max.session.timeout.ms': '3000',
+  },
+  consumer: {
+    ...ENDLESS_SESSIONS,
+    'group.consumer.min.heartbeat.interval.ms': '50',
+    'group.consumer.heartbeat.interval.ms': '50',
+  },
+};
+const PROTOCOLS = ['classic', 'consumer'] as const;
+
+async function withMessages(
+  partitions: number,
+  count: number,
+  { protocol = 'consumer', ...options }: TestHttpOptions & { readonly protocol?: keyof typeof BRISK } = {},
+  start = startHttp,
+): Promise<TestHttp> {
+  // A stall of the process must not end the short sessions.
+  const clock = new PacedClock(new SystemClock());
+  const paced = protocol === 'classic' ? { clock, brokerClock: clock } : {};
+  const started = await start(BRISK[protocol], { ...paced, ...options });
+  await started.call('POST', '/topics', { name: 't', partitions });
+  await write(started, partitions, 0, count);
+  return started;
+}
+
+function write({ call }: TestHttp, partitions: number, from: number, count: number) {
+  const records = Array.from({ length: count }, (_, i) => ({
+    value: `${from + i}`,
+    partition: (from + i) % partitions,
+  }));
+  return call('POST', '/produce', { topic: 't', records });
+}
+
+function member({ url }: TestHttp): Promise<Client> {
+  return Client.open(`${url}/topics/t/consume/ws?group=readers&offset=earliest`);
+}
+
+/** Has `serve` answer requests of that API, which may send them. */
+function atRequest(
+  { apiKey }: { readonly apiKey?: number },
+  serve: (send: () => Promise<unknown>, body: unknown) => Promise<unknown>,
+) {
+  return (client: LocalClient): void => {
+    const request = client.request.bind(client) as (...given: unknown[]) => Promise<unknown>;
+    const served = (...given: [api: { apiKey?: number }[], version: number, body: unknown]): Promise<unknown> => {
+      const [[asked], , body] = given;
+      const send = (): Promise<unknown> => request(...given);
+      return asked!.apiKey === apiKey ? serve(send, body) : send();
+    };
+    client.request = served as unknown as LocalClient['request'];
+  };
+}
+
+/** What the coordinator has, by partition. */
+async function committed({ broker }: TestHttp): Promise<Map<number, number>> {
+  const client = broker.localClient();
+  const { groups } = await client.request([offsetFetchRequest, offsetFetchResponse], 8, {
+    groups: [{ groupId: 'readers', topics: null }],
+  });
+  await client.close();
+  return new Map(
+    groups[0]!.topics.flatMap(({ partitions }) =>
+      partitions.map(({ partitionIndex, committedOffset }) => [partitionIndex, committedOffset] as const),
+    ),
+  );
+}
+
+async function describeGroup({ broker }: TestHttp) {
+  const client = broker.localClient();
+  const group = await findGroup(client.cluster, 'readers');
+  await client.close();
+  return group;
+}
+
+const isMessage = ({ type }: { type: string }): boolean => type === 'message';
+
+describe('a consumer of a group', { tags: 'long' }, () => {
+  test.each(PROTOCOLS)(
+    '%s: gets all partitions if it is alone, and its position after the commit',
+    async (protocol) => {
+      const http = await withMessages(2, 4, { protocol });
+      const client = await member(http);
+      client.send({ type: 'permit', count: 100 });
+      const [assigned, ...messages] = await client.next(5);
+      expect(assigned).toEqual({ type: 'assigned', offset: '0:0,1:0', member: expect.any(String) });
+      expect(messages.map(({ value }) => value).sort()).toEqual(['0', '1', '2', '3']);
+      expect(await committed(http)).toEqual(new Map());
+      client.send({ type: 'ack', id: '1:0' }, { type: 'ack', id: '1:1' }, { type: 'ack', id: '0:0' });
+      await client.until(({ type, offset }) => type === 'position' && offset === '0:1,1:2');
+      expect(await committed(http)).toEqual(
+        new Map([
+          [0, 1],
+          [1, 2],
+        ]),
+      );
+      expect(await describeGroup(http)).toMatchObject({
+        type: protocol,
+        state: 'Stable',
+        members: [{ clientId: 'http', host: '/127.0.0.1' }],
+      });
+    },
+  );
+
+  test('that joins later continues at the committed offsets', async () => {
+    const http = await withMessages(1, 4);
+    const first = await member(http);
+    first.send({ type: 'permit', count: 100 });
+    await first.next(5);
+    first.send({ type: 'ack', id: '0:0' }, { type: 'ack', id: '0:1' });
+    await first.until(({ type, offset }) => type === 'position' && offset === '0:2');
+    first.socket.close();
+    await once(first.socket, 'close');
+    await eventually(async () => expect((await describeGroup(http)).state).toBe('Empty'));
+    const second = await member(http);
+    second.send({ type: 'permit', count: 100 });
+    expect(await second.next(3)).toMatchObject([
+      { type: 'assigned', offset: '0:2' },
+      { type: 'message', id: '0:2', value: '2' },
+      { type: 'message', id: '0:3', value: '3' },
+    ]);
+  });
+
+  test('gives up only the partitions that move, and goes on with the messages of the others', async () => {
+    const http = await withMessages(2, 4);
+    const first = await member(http);
+    first.send({ type: 'permit', count: 100 });
+    const [{ member: name }] = await first.next(5);
+    first.send({ type: 'ack', id: '0:0' }, { type: 'ack', id: '1:0' });
+    await first.until(({ type, offset }) => type === 'position' && offset === '0:1,1:1');
+    const second = await member(http);
+    second.send({ type: 'permit', count: 100 });
+    expect(await first.next(2)).toMatchObject([
+      { type: 'revoked', offset: '1:1' },
+      { type: 'assigned', offset: '0:1' },
+    ]);
+    expect(await second.next(3)).toMatchObject([
+      { type: 'assigned', offset: '' },
+      { type: 'assigned', offset: '1:1' },
+      { type: 'message', id: '1:1' },
+    ]);
+    // Its name from before the rebalance still holds for the partition that it kept.
+    const commit = async (offset: string) => {
+      const consumed = [{ group: 'readers', topic: 't', offset, member: name }];
+      return (await http.call('POST', '/transaction', { records: [], consumed })).body.error;
+    };
+    expect([await commit('0:1'), await commit('1:2')]).toEqual([undefined, 'ILLEGAL_GENERATION']);
+    first.send({ type: 'ack', id: '1:1' }, { type: 'ack', id: '0:1' });
+    await first.until(({ type, offset }) => type === 'position' && offset === '0:2');
+    expect([...(await committed(http))].sort()).toEqual([
+      [0, 2],
+      [1, 1],
+    ]);
+    second.socket.terminate();
+    expect((await first.until(isMessage)).filter(({ type }) => type !== 'position')).toMatchObject([
+      { type: 'assigned', offset: '0:2,1:1' },
+      { type: 'message', id: '1:1' },
+    ]);
+  });
+
+  test('classic: shares partitions with another one: both are told of rebalances, and acknowledged messages come once', async () => {
+    const http = await withMessages(4, 40, { protocol: 'classic' });
+    const first = await member(http);
+    first.send({ type: 'permit', count: 1000 });
+    const before = (await first.next(41)).filter(isMessage);
+    first.send(...before.map(({ id }) => ({ type: 'ack', id })));
+    const second = await member(http);
+    second.send({ type: 'permit', count: 1000 });
+    const told = await first.until(({ type }) => type === 'assigned');
+    expect(told.find(({ type }) => type === 'revoked')).toEqual({ type: 'revoked', offset: '0:10,1:10,2:10,3:10' });
+    // Which of them gets which, their ids decide.
+    const halves = [told.at(-1).offset, (await second.next())[0].offset];
+    expect([...halves].sort()).toEqual(['0:10,1:10', '2:10,3:10']);
+    await write(http, 4, 40, 40);
+    const [ofFirst, ofSecond] = await Promise.all([first.next(20), second.next(20)]);
+    const lowestOf = (messages: { partition: number }[]): number =>
+      Math.min(...messages.map(({ partition }) => partition));
+    expect([lowestOf(ofFirst), lowestOf(ofSecond)]).toEqual(halves.map((half) => Number(half.split(':')[0])));
+    const values = [...before, ...ofFirst, ...ofSecond].map(({ value }) => Number(value)).sort((a, b) => a - b);
+    expect(values).toEqual(Array.from({ length: 80 }, (_, i) => i));
+    // The other takes over when one is gone.
+    second.socket.terminate();
+    const after = await first.until(({ type }) => type === 'assigned');
+    expect(after.at(-1).offset.split(',')).toHaveLength(4);
+  });
+
+  test('is told of revoked partitions after its acknowledged messages are committed', async () => {
+    let go = (): void => {};
+    const gate = new Promise<void>((resolve) => (go = resolve));
+    const onClient = (client: LocalClient): void => {
+      atRequest(offsetCommitRequest, async (send) => gate.then(send))(client);
+      atRequest(heartbeatRequest, async (send) => {
+        const answer = (await send()) as { errorCode: number };
+        // The member hears of the rebalance; whoever does not wait for the commits is told meanwhile.
+        if (answer.errorCode === ErrorCode.REBALANCE_IN_PROGRESS) setTimeout(go, 300);
+        return answer;
+      })(client);
+    };
+    const http = await withMessages(1, 2, { onClient, protocol: 'classic' });
+    const first = await member(http);
+    first.send({ type: 'permit', count: 10 });
+    await first.next(3);
+    const second = await member(http);
+    first.send({ type: 'ack', id: '0:0' }, { type: 'ack', id: '0:1' });
+    const told = await first.until(({ type }) => type === 'revoked');
+    expect(told.at(-1)).toEqual({ type: 'revoked', offset: '0:2' });
+    expect(await committed(http)).toEqual(new Map([[0, 2]]));
+    expect(second.socket.readyState).toBe(second.socket.OPEN);
+  });
+
+  test('whose coordinator is unavailable for a while stays, and commits later', async () => {
+    let refusals = 3;
+    const onClient = atRequest(offsetCommitRequest, async (send, body) => {
+      if (refusals-- <= 0) return send();
+      const { topics } = body as { topics: { name: string; partitions: { partitionIndex: number }[] }[] };
+      const errorCode = ErrorCode.COORDINATOR_LOAD_IN_PROGRESS;
+      return {
+        throttleTimeMs: 0,
+        topics: topics.map(({ name, partitions }) => ({
+          name,
+          partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, errorCode })),
+        })),
+      };
+    });
+    const http = await withMessages(1, 1, { onClient });
+    const client = await member(http);
+    client.send({ type: 'permit', count: 1 });
+    await client.next(2);
+    client.send({ type: 'ack', id: '0:0' });
+    expect((await client.next())[0]).toEqual({ type: 'position', offset: '0:1' });
+    expect(await committed(http)).toEqual(new Map([[0, 1]]));
+  });
+
+  test('that is the leader assigns nothing to a member with an invalid subscription', async () => {
+    const http = await withMessages(2, 0, { protocol: 'classic' });
+    const client = await member(http);
+    expect((await client.next())[0]).toEqual({ type: 'assigned', offset: '0:0,1:0', member: expect.any(String) });
+    const raw = await http.connect();
+    const join = {
+      ...{ groupId: 'readers', sessionTimeoutMs: 3000, rebalanceTimeoutMs: 3000, protocolType: 'consumer' },
+      protocols: [{ name: 'range', metadata: Buffer.from('no subscription') }],
+    };
+    const required = await raw.request([joinGroupRequest, joinGroupResponse], 5, { ...join, memberId: '' });
+    void raw.request([joinGroupRequest, joinGroupResponse], 5, { ...join, memberId: required.memberId });
+    const told = await client.next(2);
+    expect(told.map(({ type, offset }) => [type, offset])).toEqual([
+      ['revoked', '0:0,1:0'],
+      ['assigned', '0:0,1:0'],
+    ]);
+  });
+
+  test('that acknowledges messages of a revoked partition stays connected', async () => {
+    const http = await withMessages(1, 1);
+    const client = await member(http);
+    client.send({ type: 'ack', id: '0:77' }, { type: 'permit', count: 1 });
+    expect((await client.next(2))[1]).toMatchObject({ type: 'message', id: '0:0' });
+  });
+
+  test('leaves when the HTTP server stops, so that the group does not wait for it', async () => {
+    const http = await withMessages(1, 1, {}, startOwnHttp);
+    const client = await member(http);
+    await client.next();
+    await http.http.stop();
+    expect((await describeGroup(http)).members).toEqual([]);
+  });
+
+  test('leaves at once when its topic was deleted', async () => {
+    // Neither the server's grace period nor repeated retries can end the shutdown.
+    const http = await withMessages(1, 1, { clock: new ShortTimersClock(100) }, startOwnHttp);
+    const client = await member(http);
+    await client.next();
+    expect((await http.call('DELETE', '/topics/t')).status).toBe(204);
+    await http.http.stop();
+    expect((await describeGroup(http)).members).toEqual([]);
+  });
+
+  test.each([
+    ['partition=0', 'partition'],
+    ['ack=false', 'ack=false'],
+    ['offset=0:3', 'offset'],
+  ])('%s cannot be used with a group', async (parameter, named) => {
+    const http = await withMessages(1, 0);
+    const client = new Client(`${http.url}/topics/t/consume/ws?group=readers&${parameter}`);
+    const [told] = await client.next();
+    expect(told.problem).toMatchObject({ error: 'INVALID_REQUEST' });
+    expect(told.problem.detail).toMatch(new RegExp(`^${named} cannot be used with group`));
+  });
+
+  test('asks the authorizer for the group', async () => {
+    const acls = { 'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer' };
+    const started = await startHttp({
+      ...acls,
+      'allow.everyone.if.no.acl.found': 'false',
+      'super.users': 'User:admin',
+    });
+    const client = new Client(`${started.url}/topics/t/consume/ws?group=readers`);
+    onTestFinished(() => client.socket.terminate());
+    expect((await client.next())[0].problem.error).toMatch(/AUTHORIZATION_FAILED/);
+  });
+});

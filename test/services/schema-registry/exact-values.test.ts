@@ -1,0 +1,344 @@
+/**
+ * A value is encoded exactly or refused, and what is shown encodes to the same bytes (ADR 0074). `compat-tests/schemas/values.py`
+ * compares with the reference libraries.
+ */
+import fc from 'fast-check';
+import protobuf from 'protobufjs';
+import { describe, expect, test } from 'vitest';
+import { parseAvro } from '../../../src/services/schema-registry/formats/avro/avro.ts';
+import type { Parse, ParsedSchema } from '../../../src/services/schema-registry/formats/format.ts';
+import { parseJsonSchema } from '../../../src/services/schema-registry/formats/json/json.ts';
+import { parseProtobuf } from '../../../src/services/schema-registry/formats/protobuf/protobuf.ts';
+
+const parsed = (parse: Parse, text: string) => parse({ text, references: [], isNew: true });
+const avro = (schema: unknown) => parsed(parseAvro, JSON.stringify(schema));
+const IMPORTS = ['any', 'duration', 'field_mask', 'struct', 'timestamp', 'wrappers']
+  .map((name) => `import "google/protobuf/${name}.proto";`)
+  .join('');
+const proto = (fields: string, syntax = 'proto3') =>
+  parsed(
+    parseProtobuf,
+    `syntax = "${syntax}"; ${IMPORTS} message M { ${fields.replaceAll('@', 'google.protobuf.')} } enum E { A = 0; B = 1; }`,
+  );
+const shown = (schema: ParsedSchema, hex: string) => schema.decode(Buffer.from(hex, 'hex'), 1e6);
+const encoded = (schema: ParsedSchema, json: string) => schema.encode(json).toString('hex');
+
+const RUNS = { numRuns: 300, seed: 57 };
+/** Often text that looks like another type, or like the name of a branch. */
+const texts = fc.oneof(
+  fc.string({ unit: 'binary', maxLength: 4 }),
+  fc.constantFrom('A', 'NaN', 'abcd', '2', '1', 'long', 'map', 'null', '1.50', '1970-01-02', '9007199254740993'),
+  fc.constant('__proto__'),
+);
+const integers = (bits: number, min = -(2n ** BigInt(bits - 1))) =>
+  fc.oneof(fc.bigInt(min, min + 2n ** BigInt(bits) - 1n), fc.bigInt(0n, 9n));
+
+describe('Avro', () => {
+  const record = (name: string, field: string, type: unknown) => ({
+    type: 'record',
+    name,
+    fields: [{ name: field, type }],
+  });
+  const decimal = { type: 'bytes', logicalType: 'decimal', precision: 20, scale: 2 };
+  const date = { type: 'int', logicalType: 'date' };
+  const millis = { type: 'long', logicalType: 'timestamp-millis' };
+  const events = [record('Created', 'id', 'string'), record('Deleted', 'id', 'string')];
+
+  test.each([
+    [['null', decimal], '123456789012345678.91', '021200ab54a98ceb1f0ad3'],
+    [['null', decimal], '1.5e1', '020405dc'],
+    [decimal, '"1234"', '01e208'],
+    ['long', '9007199254740993', '8280808080808020'],
+    ['long', '9.007199254740993e15', '8280808080808020'],
+    ['float', '0.10000000149011612', 'cdcccc3d'],
+    ['double', '0.10000000000000001', '9a9999999999b93f'],
+    [['null', 'float', 'double'], '1e300', '049c7500883ce4377e'],
+    [['float', 'long'], '16777217', '0282808010'],
+    [['bytes', 'string'], '"abcd"', '020861626364'],
+    [millis, '"1970-01-01T01:00:00.001000+01:00"', '02'],
+  ])('%j: %s is encoded as %s', (schema, json, hex) => {
+    expect(encoded(avro(schema), json)).toBe(hex);
+  });
+
+  test.each([
+    ['float', '1e300', 'within the range of a float'],
+    ['float', '1e-300', 'the nearest is 0'],
+    ['float', '16777217', 'the nearest is 16777216'],
+    ['float', '3.141592653589793', 'the nearest is 3.1415927'],
+    ['double', '1e999', 'within the range of a double'],
+    ['double', '9007199254740993', 'the nearest is 9007199254740992'],
+    ['int', '1.0000000000000000001', 'an integer of 32 bits'],
+    ['long', '9223372036854775808', 'an integer of 64 bits'],
+    [decimal, '1.0000000000000000001', 'at most 2 digits after the point'],
+    [date, '"2023-02-30"', 'a date that exists'],
+    [millis, '"2023-02-30T00:00:00Z"', 'a timestamp that exists'],
+    [millis, '"2023-02-01T00:00:00.0001Z"', 'at most 3 digits'],
+    [millis, '"2023-02-01T00:00:00"', 'a timestamp that exists'],
+    ['string', '"\\ud800"', 'half of a surrogate pair'],
+    [{ type: 'map', values: 'int' }, '{"\\udc00":1}', 'half of a surrogate pair'],
+    [{ type: 'map', values: 'int' }, '{"a":1,"a":2}', 'the property a is repeated'],
+    [events, '{"id":"7"}', 'fits both Created and Deleted; name its type'],
+  ])('%j: %s is refused', (schema, json, message) => {
+    expect(() => avro(schema).encode(json)).toThrow(message);
+  });
+
+  test.each([
+    [events, '000237', '{"Created":{"id":"7"}}'],
+    [events, '020237', '{"Deleted":{"id":"7"}}'],
+    [['null', events[1]], '020237', '{"id":"7"}'],
+    [['string', record('R', 'string', 'string')], '020237', '{"R":{"string":"7"}}'],
+    [['int', 'long'], '000a', '5'],
+    [['int', 'long'], '020a', '{"long":5}'],
+    [['string', 'bytes'], '020201', '{"bytes":"AQ=="}'],
+    ['double', '0000000000000080', '-0.0'],
+    ['float', '01000000', '1e-45'],
+    [{ type: 'map', values: 'null' }, '040232023100', '{"2":null,"1":null}'],
+  ])('%j: %s is shown as %s', (schema, hex, json) => {
+    expect([shown(avro(schema), hex), encoded(avro(schema), json)]).toEqual([json, hex]);
+  });
+
+  test.each([
+    ['string', '02ff'],
+    ['boolean', '02'],
+    ['int', '8080808010'],
+    ['long', 'ffffffffffffffffff7f'],
+    [['null', { ...decimal, precision: 2 }], '020264'],
+  ])('%j: %s is not shown as another value', (schema, hex) => {
+    expect(() => shown(avro(schema), hex)).toThrow();
+  });
+
+  test('decoding and encoding gives the same bytes', () => {
+    // Avro's longs are Protobuf's sint64.
+    const write = (work: (writer: protobuf.Writer) => protobuf.Writer) =>
+      Buffer.from(work(protobuf.Writer.create()).finish());
+    const long = (value: bigint | number) => write((writer) => writer.sint64(String(value)));
+    const sized = (bytes: Uint8Array) => Buffer.concat([long(bytes.length), bytes]);
+    const blocks = (items: Buffer[]) =>
+      Buffer.concat([...(items.length > 0 ? [long(items.length)] : []), ...items, long(0)]);
+    const strings = texts.map((text) => sized(Buffer.from(text)));
+    interface Type {
+      readonly name: string;
+      readonly schema: unknown;
+      readonly bytes: fc.Arbitrary<Buffer>;
+    }
+    let names = 0;
+    const plain = (name: string, bytes: Type['bytes'], schema: unknown = name): fc.Arbitrary<Type> =>
+      fc.constant({ name, schema, bytes });
+    const named = (schema: object, bytes: Type['bytes']): Type => {
+      const name = `T${names++}`;
+      return { name, schema: { name, ...schema }, bytes };
+    };
+    const fresh = (schema: object, bytes: Type['bytes']) => fc.constant(null).map(() => named(schema, bytes));
+    const three = fc.uint8Array({ minLength: 3, maxLength: 3 }).map((bytes) => Buffer.from(bytes));
+    const scalars = fc.oneof(
+      plain('null', fc.constant(Buffer.alloc(0))),
+      plain('boolean', fc.constantFrom(Buffer.of(0), Buffer.of(1))),
+      ...['int', date].map((schema) => plain('int', integers(32).map(long), schema)),
+      ...['long', millis, { ...millis, logicalType: 'timestamp-nanos' }].map((schema) =>
+        plain('long', integers(64).map(long), schema),
+      ),
+      plain(
+        'float',
+        fc.float().map((value) => write((writer) => writer.float(value))),
+      ),
+      plain(
+        'double',
+        fc.oneof(fc.double(), fc.nat(9)).map((value) => write((writer) => writer.double(value))),
+      ),
+      plain('string', strings),
+      plain('bytes', fc.uint8Array({ maxLength: 4 }).map(sized)),
+      // A first byte other than 0 and 255 is never redundant.
+      plain(
+        'bytes',
+        fc
+          .tuple(fc.integer({ min: 1, max: 254 }), fc.uint8Array({ maxLength: 7 }))
+          .map(([first, rest]) => sized(Buffer.of(first, ...rest))),
+        decimal,
+      ),
+      fresh({ type: 'enum', symbols: ['A', 'NaN', 'abcd'] }, fc.nat(2).map(long)),
+      fresh({ type: 'fixed', size: 3 }, three),
+      fresh({ ...decimal, type: 'fixed', size: 3, precision: 7 }, three),
+    );
+    const { type: types } = fc.letrec<{ type: Type; branch: Type }>((tie) => ({
+      type: fc.oneof(
+        tie('branch'),
+        fc.uniqueArray(tie('branch'), { minLength: 1, maxLength: 6, selector: ({ name }) => name }).map((all) => ({
+          name: 'union',
+          schema: all.map(({ schema }) => schema),
+          bytes: fc.oneof(...all.map(({ bytes }, index) => bytes.map((each) => Buffer.concat([long(index), each])))),
+        })),
+      ),
+      branch: fc.oneof(
+        { maxDepth: 3 },
+        { arbitrary: scalars, weight: 4 },
+        tie('type').map(({ schema, bytes }) => ({
+          name: 'array',
+          schema: { type: 'array', items: schema },
+          bytes: fc.array(bytes, { maxLength: 3 }).map(blocks),
+        })),
+        tie('type').map(({ schema, bytes }) => ({
+          name: 'map',
+          schema: { type: 'map', values: schema },
+          bytes: fc
+            .uniqueArray(fc.tuple(strings, bytes), { maxLength: 3, selector: ([key]) => key.toString('hex') })
+            .map((entries) => blocks(entries.map((entry) => Buffer.concat(entry)))),
+        })),
+        fc
+          .tuple(fc.constantFrom('id', 'long', 'map'), tie('type'))
+          .map(([name, { schema, bytes }]) => named({ type: 'record', fields: [{ name, type: schema }] }, bytes)),
+      ),
+    }));
+    const samples = types.chain(({ schema, bytes }) =>
+      fc.tuple(fc.constant(schema), fc.array(bytes, { minLength: 5 })),
+    );
+    const property = fc.property(samples, ([type, values]) => {
+      const schema = avro(record('Root', 'value', type));
+      for (const hex of values.map((each) => each.toString('hex')))
+        expect(encoded(schema, shown(schema, hex))).toBe(hex);
+    });
+    fc.assert(property, RUNS);
+  });
+});
+
+describe('Protobuf', () => {
+  test.each([
+    ['int64 a = 1;', '{"a":9007199254740993.0}', '088180808080808010'],
+    ['int64 a = 1;', '{"a":"9.007199254740993e15"}', '088180808080808010'],
+    ['float a = 1;', '{"a":3.4028235e38}', '0dffff7f7f'],
+    ['bytes a_b = 1; int32 c = 2;', '{"c":0,"a_b":"-_8"}', '0a02fbff'],
+    ['@Value a = 1;', '{"a":18014398509481984}', '0a09110000000000005043'],
+  ])('%s: %s is encoded as %s', (fields, json, hex) => {
+    expect(encoded(proto(fields), json)).toBe(`00${hex}`);
+  });
+
+  test.each([
+    ['int32 a = 1;', '{"a":1.0000000000000000001}', 'a must be an integer of the type int32'],
+    ['uint64 a = 1;', '{"a":-1}', 'a must be an integer of the type uint64'],
+    ['repeated float a = 1;', '{"a":[1,16777217]}', 'a[1] must be a number that a float can hold'],
+    ['float a = 1;', '{"a":1e-300}', 'the nearest is 0'],
+    ['double a = 1;', '{"a":9007199254740993}', 'the nearest is 9007199254740992'],
+    ['@Struct a = 1;', '{"a":{"id":9007199254740993}}', 'a[id] must be a number that a double can hold'],
+    ['string a = 1;', '{"a":12345678901234567890}', 'a must be a string'],
+    ['string a = 1;', '{"a":"\\ud800"}', 'half of a surrogate pair'],
+    ['bytes a = 1;', '{"a":"AQ==AQ=="}', 'a must be base64'],
+    ['int32 a = 1;', '{"a":1,"a":2}', 'the property a is repeated'],
+    ['int32 a_b = 1;', '{"a_b":1,"aB":2}', 'aB cannot be set beside a_b'],
+    ['M a = 1;', '{"a":{"b":1}}', 'a.b is not a field of M'],
+    ['oneof o { int32 a = 1; int32 b = 2; }', '{"a":1,"b":2}', 'b cannot be set beside a'],
+    ['map<int32, bool> a = 1;', '{"a":{"1":true,"01":false}}', 'a[01] is in the map twice'],
+    ['@Timestamp a = 1;', '{"a":"2023-02-30T00:00:00Z"}', 'a timestamp that exists'],
+    ['@Any a = 1;', '{"a":{"id":1}}', 'a.@type must be'],
+    ['@Any a = 1;', '{"a":{"@type":"/google.protobuf.Duration","value":"1s","b":1}}', 'only @type and value'],
+    ['int32 a = 1;', '{"@unknown":"CAE="}', 'fields that M does not declare'],
+    ['int32 a = 1;', '{"@unknown":"EA=="}', 'fields that M does not declare'],
+  ])('%s: %s is refused', (fields, json, message) => {
+    expect(() => proto(fields).encode(json)).toThrow(message);
+  });
+
+  test.each([
+    ['int32 a = 1;', '08011007', '{"a":1,"@unknown":"EAc="}'],
+    ['double a = 1;', '090000000000000080', '{"a":-0.0}'],
+    ['float a = 1;', '0dcdcccc3d', '{"a":0.1}'],
+    ['E a = 1;', '0807', '{"a":7}'],
+    ['map<int32, bool> a = 1;', '0a04080210010a0408011000', '{"a":{"2":true,"1":false}}'],
+    ['@Duration a = 1;', '0a0b10ffffffffffffffffff01', '{"a":"-0.000000001s"}'],
+    ['@FieldMask a = 1;', '0a050a03615f62', '{"a":"aB"}'],
+  ])('%s: %s is shown as %s', (fields, hex, json) => {
+    expect([shown(proto(fields), `00${hex}`), encoded(proto(fields), json)]).toEqual([json, `00${hex}`]);
+  });
+
+  // https://protobuf.dev/programming-guides/encoding/#last-one-wins and #packed
+  test.each([
+    ['int32 a = 1;', '08010802', '{"a":2}'],
+    ['M a = 1; int32 b = 2; int32 c = 3;', '0a0210010a021802', '{"a":{"b":1,"c":2}}'],
+    ['oneof o { int32 a = 1; int32 b = 2; }', '08011002', '{"b":2}'],
+    ['repeated int32 a = 1;', '08010a020203', '{"a":[1,2,3]}'],
+  ])('%s: the encoding %s means %s', (fields, hex, json) => {
+    expect(shown(proto(fields), `00${hex}`)).toBe(json);
+  });
+
+  test.each([
+    ['string a = 1;', '0a01ff'],
+    ['string a = 1;', '0801'],
+    ['@Value a = 1;', '0a00'],
+    ['@Value a = 1;', '0a0911000000000000f87f'],
+    ['@Int32Value a = 1;', '0a021001'],
+    ['@Timestamp a = 1;', '0a06108094ebdc03'],
+    ['@FieldMask a = 1;', '0a040a026142'],
+    ['@Any a = 1;', '0a0412020801'],
+  ])('%s: %s is not shown as another value', (fields, hex) => {
+    expect(() => shown(proto(fields), `00${hex}`)).toThrow();
+  });
+
+  test('proto2 has required fields, closed enums, groups and extensions', () => {
+    const schema = proto(
+      `required int32 a = 1; optional E e = 2; optional group G = 3 { optional int32 b = 1; } repeated int32 r = 4;
+      extensions 9; extend M { optional bool x = 9; }`,
+      'proto2',
+    );
+    const [hex, json] = ['0008001b08011c200120024801', '{"a":0,"g":{"b":1},"r":[1,2],"[M.x]":true}'];
+    expect([shown(schema, hex), encoded(schema, json)]).toEqual([json, hex]);
+    expect(() => schema.encode('{}')).toThrow('a is missing');
+    expect(() => schema.encode('{"a":1,"e":7}')).toThrow('e must be one of A, B');
+    expect(() => shown(schema, '0008001007')).toThrow('E has no value 7');
+  });
+
+  test('decoding and encoding gives the same bytes', () => {
+    const longs = (min?: bigint) => integers(64, min).map(String);
+    const ints = (min?: bigint) => integers(32, min).map(Number);
+    const scalars = Object.entries<fc.Arbitrary<unknown>>({
+      ...{ int32: ints(), sint32: ints(), sfixed32: ints(), uint32: ints(0n), fixed32: ints(0n) },
+      ...{ int64: longs(), sint64: longs(), sfixed64: longs(), uint64: longs(0n), fixed64: longs(0n) },
+      ...{ float: fc.float(), double: fc.double(), bool: fc.boolean(), string: texts, E: ints() },
+      bytes: fc.uint8Array({ maxLength: 4 }),
+    });
+    const fields = scalars.flatMap(([type, values]): [string, fc.Arbitrary<unknown>][] => [
+      [type, values],
+      [`optional ${type}`, values],
+      [`repeated ${type}`, fc.array(values, { maxLength: 3 })],
+      [
+        `map<string, ${type}>`,
+        fc.dictionary(
+          texts.filter((key) => key !== '__proto__'),
+          values,
+          { maxKeys: 3 },
+        ),
+      ],
+    ]);
+    // The schema under test lacks the last fields, as if the writer had a newer one.
+    const declare = (all: typeof fields) =>
+      `M next = 1; ${all.map(([type], at) => `${type} f${at} = ${at + 2};`).join('')}`;
+    const schema = proto(declare(fields.slice(0, -4)));
+    const { root } = protobuf.parse(`syntax = "proto3"; message M { ${declare(fields)} } enum E { A = 0; B = 1; }`);
+    const writer = root.lookupType('M');
+    const messages = fc.record(Object.fromEntries(fields.map(([, values], at) => [`f${at}`, values])), {
+      requiredKeys: [],
+    });
+    const property = fc.property(messages, fc.option(messages), (message, next) => {
+      const hex = `00${Buffer.from(writer.encode(writer.fromObject({ ...message, next })).finish()).toString('hex')}`;
+      expect(encoded(schema, shown(schema, hex))).toBe(hex);
+    });
+    fc.assert(property, { ...RUNS, numRuns: 100 });
+  });
+});
+
+describe('JSON Schema', () => {
+  const schema = parsed(parseJsonSchema, '{}');
+
+  test('invalid UTF-8 is not shown as U+FFFD', () => {
+    expect(() => shown(schema, '22ff22')).toThrow('not UTF-8');
+  });
+
+  test('decoding and encoding gives the same bytes', () => {
+    const property = fc.property(
+      fc.jsonValue({ stringUnit: 'binary' }),
+      integers(128),
+      fc.nat(2),
+      (value, id, indent) => {
+        const hex = Buffer.from(`{"2": ${id}, "1": ${JSON.stringify(value, null, indent)}}`).toString('hex');
+        expect(encoded(schema, shown(schema, hex))).toBe(hex);
+      },
+    );
+    fc.assert(property, RUNS);
+  });
+});

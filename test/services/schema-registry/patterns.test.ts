@@ -1,0 +1,53 @@
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { patternOf } from '../../../src/services/schema-registry/formats/json/patterns.ts';
+
+const { sequence } = fc.letrec<{ part: string; sequence: string }>((tie) => ({
+  part: fc.oneof(
+    { maxDepth: 3 },
+    fc.constantFrom('a', 'b', '.', '[^a]', '[(|\\]]', '\\d', '\\u0061', '\\p{L}', '😀', 'a*', 'b+?', '^', '$', '\\b'),
+    fc.tuple(fc.constantFrom('=', '!', '<=', '<!'), tie('sequence')).map(([kind, inner]) => `(?${kind}${inner})`),
+    fc
+      .tuple(tie('sequence'), tie('sequence'), fc.constantFrom('', '?', '*', '+', '{2}', '{1,2}', '{2,}', '{0}'))
+      .map(([one, other, quantifier]) => `(${one}|${other})${quantifier}`),
+  ),
+  sequence: fc.array(tie('part'), { maxLength: 3 }).map((parts) => parts.join('')),
+}));
+
+test("patterns with lookarounds match what JavaScript's own do", () => {
+  const texts = fc.array(fc.string({ unit: fc.constantFrom(...'aab1 ]'), maxLength: 6 }), { minLength: 10 });
+  fc.assert(
+    fc.property(sequence, texts, (given, all) => {
+      // The empty lookahead keeps it from RE2.
+      const source = `(?=)${given}`;
+      const [pattern, reference] = [patternOf(source), new RegExp(source, 'u')];
+      expect(all.map((text) => pattern?.(text))).toEqual(all.map((text) => reference.test(text)));
+    }),
+    { numRuns: 500 },
+  );
+});
+
+test('a character beyond 16 bits is one character', () => {
+  expect(patternOf('^(?!a).{2}$')?.('😀😀')).toBe(true);
+});
+
+test('they do not backtrack', () => {
+  expect(patternOf('^(?=a)(a+)+$')?.(`${'a'.repeat(100)}!`)).toBe(false);
+});
+
+test.each(['(a)\\1', '(?=', '[b-a]'])('%s has no verdict', (source) => {
+  expect(patternOf(source)).toBeUndefined();
+});
+
+test('needless escapes are allowed', () => {
+  expect(['_', 'b'].map((text) => patternOf('^(?!b)\\_$')?.(text))).toEqual([true, false]);
+});
+
+test("a pattern that crashes JavaScript's compiler has no verdict", () => {
+  expect(patternOf(`${'(?='.repeat(100_000)}a${')'.repeat(100_000)}`)).toBeUndefined();
+});
+
+test("a pattern for which JavaScript's compiler takes exponential time is matched", () => {
+  const pattern = patternOf(`(?=a)${'(?:\\b|\\B|)'.repeat(99)}abcd`);
+  expect(['a', 'abcd'].map((text) => pattern?.(text))).toEqual([false, true]);
+});

@@ -1,0 +1,49 @@
+import { afterAll, beforeEach } from 'vitest';
+import { type EmbeddedBroker, startBroker } from '../../../src/index.ts';
+import type { Answer } from '../http/support.ts';
+
+export type Ask = (route: string, body?: unknown) => Promise<Pick<Answer, 'status' | 'body'>>;
+
+/** Sends requests such as `GET /subjects`, with the type of Confluent's clients. */
+export function registryAt(url: string, headers: Record<string, string> = {}): Ask {
+  return async (route, body) => {
+    const [method = '', path = ''] = route.split(' ');
+    const answer = await fetch(url + path, {
+      method,
+      headers: {
+        'content-type': path === '/produce' ? 'application/json' : 'application/vnd.schemaregistry.v1+json',
+        ...headers,
+      },
+      ...(body !== undefined && { body: JSON.stringify(body) }),
+    });
+    const text = await answer.text();
+    return { status: answer.status, body: /^[[{\d]/.test(text) ? JSON.parse(text) : text };
+  };
+}
+
+/** A broker with HTTP for all tests of a file, which is reset before each. */
+export async function sharedRegistry(): Promise<{ readonly broker: EmbeddedBroker; readonly ask: Ask }> {
+  const starting = startBroker({ configs: { 'http.listeners': 'http://127.0.0.1:0' } });
+  beforeEach(async () => (await starting).reset());
+  afterAll(async () => (await starting).close());
+  const broker = await starting;
+  return { broker, ask: registryAt(broker.schemaRegistryUrl) };
+}
+
+/** The body of a request for an Avro record. A field is a name, which makes it a string, or its definition. */
+export function avro(fields: readonly (string | object)[], name = 'Order'): { schema: string } {
+  const all = fields.map((each) => (typeof each === 'string' ? { name: each, type: 'string' } : each));
+  return { schema: JSON.stringify({ type: 'record', name, fields: all }) };
+}
+
+export function optional(name: string): object {
+  return { name, type: ['null', 'string'], default: null };
+}
+
+export function jsonSchema(schema: unknown) {
+  return { schemaType: 'JSON', schema: JSON.stringify(schema) };
+}
+
+export function proto(text: string, syntax = 'proto3') {
+  return { schemaType: 'PROTOBUF', schema: `syntax = "${syntax}";\n${text}` };
+}
