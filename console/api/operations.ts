@@ -8,8 +8,8 @@ export type Operation = Json<'operation'>;
 export type Move = Json<'moveList'>['moves'][number];
 
 /** Returns a function that loads `/cluster/…`. */
-function loader<Answer>(path: string) {
-  return (signal: AbortSignal): Promise<Answer> => get(`cluster/${path}`, { signal });
+function loader<HandlerResponse>(path: string) {
+  return (signal: AbortSignal): Promise<HandlerResponse> => get(`cluster/${path}`, { signal });
 }
 
 export const lastOperation = loader<Json<'lastOperation'>>('operation');

@@ -20,9 +20,9 @@ export interface DeadLetters {
   readonly hasMore: boolean;
 }
 
-const MOST_DEAD_LETTERS = 50;
+const MAX_DEAD_LETTERS = 50;
 /** A search request reads for about half a second. */
-const MOST_REQUESTS = 6;
+const MAX_REQUESTS = 6;
 
 export function describeQueue(name: string, signal?: AbortSignal): Promise<Queue> {
   return get(pathOf(name), { signal });
@@ -34,12 +34,12 @@ export async function readDeadLetters(name: string, topic: string, signal?: Abor
   const letters: DeadLetter[] = [];
   let next: Position = {};
   let hasMore = true;
-  for (let request = 0; hasMore && request < MOST_REQUESTS && letters.length < MOST_DEAD_LETTERS; request++) {
-    const page = await readMessages(topic, { ...next, order: 'newest', max: MOST_DEAD_LETTERS, search }, signal);
+  for (let request = 0; hasMore && request < MAX_REQUESTS && letters.length < MAX_DEAD_LETTERS; request++) {
+    const page = await readMessages(topic, { ...next, order: 'newest', max: MAX_DEAD_LETTERS, search }, signal);
     letters.push(...page.messages.flatMap((message) => deadLetterOf(name, message)));
     ({ next, more: hasMore } = page);
   }
-  return { letters: letters.slice(0, MOST_DEAD_LETTERS), hasMore: hasMore || letters.length > MOST_DEAD_LETTERS };
+  return { letters: letters.slice(0, MAX_DEAD_LETTERS), hasMore: hasMore || letters.length > MAX_DEAD_LETTERS };
 }
 
 /** None for a message of another queue: a search for `emails` also finds `Emails` and `emails-urgent`. */

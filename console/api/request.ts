@@ -21,7 +21,7 @@ export interface Options {
   readonly signal?: AbortSignal | undefined;
 }
 
-export function get<Answer>(path: string, { query = {}, signal }: Options = {}): Promise<Answer> {
+export function get<HandlerResponse>(path: string, { query = {}, signal }: Options = {}): Promise<HandlerResponse> {
   return send(withQuery(path, query), { signal: signal ?? null });
 }
 
@@ -31,7 +31,7 @@ export const patch = withBody('PATCH');
 
 function withBody(method: string) {
   const headers = { 'content-type': 'application/json' };
-  return <Answer>(path: string, body: object, { signal }: Options = {}): Promise<Answer> =>
+  return <HandlerResponse>(path: string, body: object, { signal }: Options = {}): Promise<HandlerResponse> =>
     send(path, { method, headers, body: JSON.stringify(body), signal: signal ?? null });
 }
 
@@ -46,10 +46,10 @@ export function withQuery(path: string, query: Parameters): string {
   return `${path}?${new URLSearchParams(given.map(([name, value]): [string, string] => [name, String(value)]))}`;
 }
 
-async function send<Answer>(path: string, init: RequestInit): Promise<Answer> {
-  const answer = await reach(path, init);
-  if (!answer.ok) throw await refusalOf(answer);
-  return answer.status === 204 ? (undefined as Answer) : (answer.json() as Promise<Answer>);
+async function send<HandlerResponse>(path: string, init: RequestInit): Promise<HandlerResponse> {
+  const response = await reach(path, init);
+  if (!response.ok) throw await refusalOf(response);
+  return response.status === 204 ? (undefined as HandlerResponse) : (response.json() as Promise<HandlerResponse>);
 }
 
 async function reach(path: string, init: RequestInit): Promise<Response> {
@@ -62,8 +62,8 @@ async function reach(path: string, init: RequestInit): Promise<Response> {
 }
 
 /** Problem documents (RFC 9457). A proxy may answer with something else. */
-async function refusalOf(answer: Response): Promise<Refusal> {
-  const told = (await answer.json().catch(() => ({}))) as { detail?: string; error?: string };
-  const sentence = told.detail ?? `The broker answered with status ${answer.status}.`;
-  return new Refusal(answer.status, told.error ?? '', sentence);
+async function refusalOf(response: Response): Promise<Refusal> {
+  const told = (await response.json().catch(() => ({}))) as { detail?: string; error?: string };
+  const sentence = told.detail ?? `The broker answered with status ${response.status}.`;
+  return new Refusal(response.status, told.error ?? '', sentence);
 }

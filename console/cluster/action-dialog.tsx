@@ -8,7 +8,7 @@ import { Form } from '../parts/form.tsx';
 import type { Action, Preview, Values } from './actions.ts';
 
 /** More sentences than somebody reads. */
-const MOST_LINES = 50;
+const MAX_LINES = 50;
 
 interface MoveRow {
   readonly topic: string;
@@ -31,7 +31,7 @@ export function ActionDialog({ action, onClose }: { readonly action: Action; rea
   const { title, verb, fields, danger } = action;
   const [texts, setTexts] = useState<Values>(Object.fromEntries(fields.map(({ name, initial }) => [name, initial])));
   const [previewed, setPreviewed] = useState<{ readonly of: Values; readonly preview: Preview }>();
-  const [answer, setAnswer] = useState('');
+  const [response, setResponse] = useState('');
   // A preview counts only for the texts that it was made of.
   const preview = previewed?.of === texts ? previewed.preview : undefined;
   const isChange = preview !== undefined && preview.lines.length > 0;
@@ -48,7 +48,7 @@ export function ActionDialog({ action, onClose }: { readonly action: Action; rea
       <Form
         action={isChange ? verb : 'Preview'}
         isDangerous={asksForYes}
-        isDisabled={asksForYes && answer !== 'yes'}
+        isDisabled={asksForYes && response !== 'yes'}
         onSubmit={submit}
         onClose={onClose}
       >
@@ -75,8 +75,8 @@ export function ActionDialog({ action, onClose }: { readonly action: Action; rea
         {asksForYes && (
           <TextInput
             label="Type yes to confirm"
-            value={answer}
-            onChange={(event) => setAnswer(event.currentTarget.value)}
+            value={response}
+            onChange={(event) => setResponse(event.currentTarget.value)}
           />
         )}
         {preview?.moves?.[0] !== undefined && (
@@ -91,8 +91,8 @@ export function ActionDialog({ action, onClose }: { readonly action: Action; rea
 }
 
 function Sentences({ lines = [], className }: { readonly lines: Preview['warnings']; readonly className?: string }) {
-  const more = lines.length > MOST_LINES ? [`and ${count(lines.length - MOST_LINES)} more`] : [];
-  return [...lines.slice(0, MOST_LINES), ...more].map((line) => (
+  const more = lines.length > MAX_LINES ? [`and ${count(lines.length - MAX_LINES)} more`] : [];
+  return [...lines.slice(0, MAX_LINES), ...more].map((line) => (
     <p key={line} className={className}>
       {line}
     </p>

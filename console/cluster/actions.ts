@@ -37,10 +37,10 @@ export interface Action {
 }
 
 /** The preview and the change are the same request. */
-function action<Answer>(
+function action<HandlerResponse>(
   look: Omit<Action, 'preview' | 'confirm'>,
-  send: (values: Values, preview: boolean) => Promise<Answer>,
-  describe: (answer: Answer) => Preview,
+  send: (values: Values, preview: boolean) => Promise<HandlerResponse>,
+  describe: (response: HandlerResponse) => Preview,
 ): Action {
   return {
     ...look,

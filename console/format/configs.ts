@@ -3,7 +3,7 @@ import { withUnit } from '../../src/broker/config/units.ts';
 import type { Config } from '../api/configs.ts';
 import { bytes } from './numbers.ts';
 
-const LARGEST_LONG = '9223372036854775807';
+const MAX_LONG = '9223372036854775807';
 const WITH_NO_LIMIT = /^(log\.)?retention\.(ms|bytes)$/;
 
 const SUGGESTIONS: readonly (readonly [name: RegExp, values: readonly string[]])[] = [
@@ -19,7 +19,7 @@ const SUGGESTIONS: readonly (readonly [name: RegExp, values: readonly string[]])
 export function valueText({ name, unit, isSecret }: Config, value: string | null): string {
   if (value === null) return isSecret ? 'secret' : 'none';
   if (value === '') return 'empty';
-  if (value === LARGEST_LONG || (value === '-1' && WITH_NO_LIMIT.test(name))) return 'no limit';
+  if (value === MAX_LONG || (value === '-1' && WITH_NO_LIMIT.test(name))) return 'no limit';
   const text = withUnit(value, unit);
   return text.endsWith('bytes') && Number(value) > 1024 ? `${text} (${bytes(Number(value))})` : text;
 }

@@ -177,7 +177,7 @@ export interface VersionRange {
 }
 
 const NO_VERSIONS: VersionRange = { low: 1, high: 0 };
-const LARGEST_VERSION = 32767;
+const MAX_VERSION = 32767;
 
 /** Cached: compiling a codec needs each field's versions several times, and there are few different texts. */
 const ranges = new Map<Versions, VersionRange>();
@@ -197,7 +197,7 @@ function parseRange(versions: Versions): VersionRange {
   const match = /^(\d+)(?:(\+)|-(\d+))?$/.exec(versions);
   if (match === null) throw new Error(`not a version range: ${versions}`);
   const low = Number(match[1]);
-  return { low, high: match[2] === '+' ? LARGEST_VERSION : Number(match[3] ?? low) };
+  return { low, high: match[2] === '+' ? MAX_VERSION : Number(match[3] ?? low) };
 }
 
 export function inVersions(versions: Versions | undefined, version: number): boolean {

@@ -10,7 +10,7 @@ export const SIZE_BYTES = 4;
  */
 const GROWTH_FACTOR = 4;
 /** If fewer bytes are missing, a separate read for this frame is not worth it. */
-const SMALLEST_ROOM_BYTES = 4096;
+const MIN_ROOM_BYTES = 4096;
 
 /** Memory for frames that arrive in several pieces. */
 export interface FrameMemory {
@@ -86,7 +86,7 @@ export class FrameSplitter {
    * missing. Call `wrote` afterwards.
    */
   room(maxBytes: number): Buffer | null {
-    if (this.missingBytes < SMALLEST_ROOM_BYTES) return null;
+    if (this.missingBytes < MIN_ROOM_BYTES) return null;
     this.#reserve(this.#filled + 1);
     return this.#frame!.subarray(this.#filled, this.#filled + maxBytes);
   }
@@ -139,11 +139,11 @@ export class FrameSplitter {
       return at;
     }
     const arrived = end - at;
-    if (size <= arrived && size < SMALLEST_ROOM_BYTES) {
+    if (size <= arrived && size < MIN_ROOM_BYTES) {
       this.#frames.push(copyOf(bytes, at, at + size));
       return at + size;
     }
-    this.#frame = this.#memory.take(Math.min(size, Math.max(this.#growthFactor * arrived, SMALLEST_ROOM_BYTES)));
+    this.#frame = this.#memory.take(Math.min(size, Math.max(this.#growthFactor * arrived, MIN_ROOM_BYTES)));
     this.#frameBytes = size;
     return at;
   }

@@ -2,7 +2,7 @@ import { readInt32 } from './integers.ts';
 
 /** Must be a power of two. */
 const SLOTS = 256;
-const LONGEST_NAME_BYTES = 64;
+const MAX_NAME_BYTES = 64;
 const UUID_BYTES = 16;
 
 interface Name {
@@ -20,7 +20,7 @@ export class NameCache {
 
   /** `bytes[start, end)` as a string; `undefined` if it is too long to be a name. */
   utf8(bytes: Buffer, start: number, end: number): string | undefined {
-    if (end - start > LONGEST_NAME_BYTES) return undefined;
+    if (end - start > MAX_NAME_BYTES) return undefined;
     let hash = 0;
     for (let at = start; at < end; at++) hash = (Math.imul(hash, 31) + bytes[at]!) | 0;
     const slot = (hash ^ (hash >>> 8)) & (SLOTS - 1);

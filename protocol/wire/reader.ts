@@ -6,9 +6,9 @@ import type { NameCache } from './name-cache.ts';
  * The maximum number of array elements and tagged fields that one reader returns. No real request has so many. Without
  * this limit, a frame of 100 MB full of empty strings takes 3 GB and tens of seconds. Kafka has it for each array.
  */
-const MOST_ELEMENTS = 1_000_000;
+const MAX_ELEMENTS = 1_000_000;
 /** Kafka's limit for one section of a message. */
-const MOST_TAGGED_FIELDS = 10_000;
+const MAX_TAGGED_FIELDS = 10_000;
 /** Long strings count as several elements, so that a request with many megabytes of them is decoded in slices. */
 const STRING_BYTES_PER_ELEMENT = 2048;
 /** Only about 500 IDs below this can collide in a map. Messages get as many above it. */
@@ -25,7 +25,7 @@ export class Reader {
   /** Exclusive. */
   readonly end: number;
   /** Array elements and tagged fields that may follow. Beyond them it throws `TooManyElements`. */
-  elementsLeft = MOST_ELEMENTS;
+  elementsLeft = MAX_ELEMENTS;
   /** Describes the first value that exceeded a limit of `request-limits.ts`. */
   violation: string | undefined;
   readonly #names: NameCache | undefined;
@@ -207,7 +207,7 @@ export class Reader {
   #count(elements: number): void {
     this.elementsLeft -= elements;
     if (this.elementsLeft < 0) {
-      throw new TooManyElements(`more than ${MOST_ELEMENTS} array elements and tagged fields in one message`);
+      throw new TooManyElements(`more than ${MAX_ELEMENTS} array elements and tagged fields in one message`);
     }
   }
 
@@ -215,8 +215,8 @@ export class Reader {
   taggedFieldCount(): number {
     const count = this.uvarint();
     if (count === 0) return 0;
-    if (count > MOST_TAGGED_FIELDS) {
-      throw new DecodeError(`${count} tagged fields before byte ${this.position}, ${MOST_TAGGED_FIELDS} allowed`);
+    if (count > MAX_TAGGED_FIELDS) {
+      throw new DecodeError(`${count} tagged fields before byte ${this.position}, ${MAX_TAGGED_FIELDS} allowed`);
     }
     if (count * 2 > this.remaining) {
       throw new DecodeError(`${count} tagged fields before byte ${this.position}, ${this.remaining} bytes are left`);

@@ -6,7 +6,7 @@ import { UUID_BYTES, writeUuid } from './uuid-text.ts';
 /** Larger byte arrays become parts of their own instead of being copied. */
 const COPY_BELOW_BYTES = 1024;
 /** A chunk of this size does not grow, because copying it would take long. Another one follows. */
-const LARGEST_CHUNK_BYTES = 64 * 1024;
+const MAX_CHUNK_BYTES = 64 * 1024;
 /** More than any message has, and still a small integer for V8. */
 const UNLIMITED = 2 ** 30 - 1;
 /** Long strings count as several elements, so that a response with many megabytes of them is encoded in slices. */
@@ -67,14 +67,14 @@ export class Writer {
   #room(size: number): number {
     const at = this.#position;
     if (at + size > this.#chunk.length) {
-      const isLarge = this.#chunk.length >= LARGEST_CHUNK_BYTES;
+      const isLarge = this.#chunk.length >= MAX_CHUNK_BYTES;
       if (this.#finished.length === 0 && !isLarge) {
         const grown = Buffer.allocUnsafe(Math.max(this.#chunk.length * 2, at + size));
         this.#chunk.copy(grown, 0, 0, at);
         this.#chunk = grown;
       } else {
         this.#cut();
-        this.#chunk = Buffer.allocUnsafe(Math.max(isLarge ? LARGEST_CHUNK_BYTES : 1024, size));
+        this.#chunk = Buffer.allocUnsafe(Math.max(isLarge ? MAX_CHUNK_BYTES : 1024, size));
         this.#start = 0;
         this.#position = size;
         return 0;

@@ -15,9 +15,9 @@ type Creation = Decoded<typeof createAclsRequest>['creations'][number];
 
 /** Rejects with SECURITY_DISABLED if the broker has no authorizer, as the other functions do. */
 export async function describeAcls(cluster: Cluster, filter: Filter) {
-  const answer = await (await cluster.any()).send(DESCRIBE_ACLS, filter);
-  throwIfFailed(answer, 'ACLs');
-  return answer.resources.flatMap(({ acls, ...resource }) => acls.map((acl) => ({ ...resource, ...acl })));
+  const response = await (await cluster.any()).send(DESCRIBE_ACLS, filter);
+  throwIfFailed(response, 'ACLs');
+  return response.resources.flatMap(({ acls, ...resource }) => acls.map((acl) => ({ ...resource, ...acl })));
 }
 
 export async function createAcls(cluster: Cluster, creations: readonly Creation[]): Promise<void> {

@@ -10,7 +10,7 @@ import { planned, sampleLayout } from './layout.ts';
 import { awaitMoves, carryOut, DroppedMovesError, type Transfer } from './moves.ts';
 
 /** Plans in a row that may lose moves, before the work fails. */
-const MOST_PLANS = 3;
+const MAX_PLANS = 3;
 
 export interface Preview {
   readonly layout: Layout;
@@ -98,7 +98,7 @@ export async function planAndMove(cluster: Cluster, plan: () => Promise<Preview>
     try {
       return await runMoves(cluster, preview.moves, options);
     } catch (failure) {
-      if (!(failure instanceof DroppedMovesError) || plans === MOST_PLANS) throw failure;
+      if (!(failure instanceof DroppedMovesError) || plans === MAX_PLANS) throw failure;
       onEvent({ type: 'finding', finding: { status: 'warning', text: `${failure.message}; planning again` } });
     }
   }

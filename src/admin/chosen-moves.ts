@@ -13,7 +13,7 @@ import { listReassignments } from './replicas.ts';
 import { matchPartitions, type PartitionChoice } from './topic-patterns.ts';
 
 /** How long a list of moves waits for the sizes of a broker. */
-const PATIENCE_MS = 2_000;
+const TIMEOUT_MS = 2_000;
 
 /** An entry of the file that `kafka-reassign-partitions` reads. */
 export interface Assignment extends TopicPartition {
@@ -83,7 +83,7 @@ export async function describeMoves(cluster: Cluster) {
   const { brokers } = await cluster.metadata([...new Set(ongoing.map(({ topic }) => topic))]);
   const leaders = await cluster.leadersOf(ongoing);
   const live = new Set(brokers.map(({ nodeId }) => nodeId));
-  const { logDirs } = await askForLogDirs(cluster, live, { patienceMs: PATIENCE_MS, withSizes: true });
+  const { logDirs } = await askForLogDirs(cluster, live, { patienceMs: TIMEOUT_MS, withSizes: true });
   const sizes = new Map([...logDirs].map(([id, dirs]) => [id, sizesIn(dirs)]));
   const described = ongoing.map(({ topic, partition, origin: from, target: to }, at) => {
     const sizeOn = (id: number | undefined) => sizes.get(id ?? -1)?.get(partitionName({ topic, partition }));

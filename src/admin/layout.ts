@@ -11,7 +11,7 @@ import { pause } from './moves.ts';
 import { listReassignments } from './replicas.ts';
 
 /** Moves leave a tenth of each disk free, and at most this. */
-const MOST_RESERVED_BYTES = 10 * 2 ** 30;
+const MAX_RESERVED_BYTES = 10 * 2 ** 30;
 /** A search keeps the event loop for so long, and for one more step. */
 const SLICE_MS = 2;
 
@@ -103,6 +103,6 @@ export async function planned({ ports: { clock } }: Cluster, search: Search): Pr
 /** A broker chooses the directory of a new replica itself, so each directory counts as the fullest. Old brokers tell nothing. */
 function roomIn(dirs: readonly LogDir[]): { readonly roomBytes?: number } {
   if (dirs.some(({ usableBytes }) => usableBytes < 0)) return {};
-  const rooms = dirs.map(({ usableBytes, totalBytes }) => usableBytes - Math.min(totalBytes / 10, MOST_RESERVED_BYTES));
+  const rooms = dirs.map(({ usableBytes, totalBytes }) => usableBytes - Math.min(totalBytes / 10, MAX_RESERVED_BYTES));
   return { roomBytes: Math.max(0, Math.floor(Math.min(...rooms))) * dirs.length };
 }

@@ -23,7 +23,7 @@ const POLL_MS = 250;
 /** How often the receiving brokers are asked for their disks. */
 const INSPECT_MS = 5_000;
 /** A move waits so long for a broker, which may only be restarting. */
-const BROKER_PATIENCE_MS = 60_000;
+const BROKER_TIMEOUT_MS = 60_000;
 /** How long a broker's metadata may lag behind the controller's. */
 const METADATA_LAG_MS = 10_000;
 
@@ -223,7 +223,7 @@ async function awaitBatch(cluster: Cluster, batch: readonly Transfer[], options:
     onCopying?.(copiedBytes);
     for (const move of left) if (!hindered.some((each) => each.move === move)) wellMs.set(move, inspectedMs);
     const hopeless = hindered.filter(
-      ({ move, isFinal }) => isFinal || inspectedMs - wellMs.get(move)! > BROKER_PATIENCE_MS,
+      ({ move, isFinal }) => isFinal || inspectedMs - wellMs.get(move)! > BROKER_TIMEOUT_MS,
     );
     if (hopeless.length === 0) continue;
     await cancelOwn(

@@ -41,9 +41,9 @@ export async function electLeaders(
 ) {
   const topicPartitions = partitions && byTopic(partitions).map(([topic, indexes]) => ({ topic, partitions: indexes }));
   const body = { electionType: ElectionType[type], topicPartitions, timeoutMs: cluster.config.requestTimeoutMs };
-  const answer = await (await cluster.any()).send(ELECT_LEADERS, body);
-  throwIfFailed(answer, 'the election');
-  return answer.replicaElectionResults.flatMap(({ topic, partitionResult }) =>
+  const response = await (await cluster.any()).send(ELECT_LEADERS, body);
+  throwIfFailed(response, 'the election');
+  return response.replicaElectionResults.flatMap(({ topic, partitionResult }) =>
     partitionResult
       .filter(({ errorCode }) => errorCode !== ErrorCode.ELECTION_NOT_NEEDED)
       .map(({ partitionId: partition, ...result }) => ({
@@ -61,19 +61,19 @@ export async function electLeaders(
 export async function deleteRecords(cluster: Cluster, partitions: readonly TopicPartition[], before = HIGH_WATERMARK) {
   const { byLeader, leaderless } = await groupByLeader(cluster, partitions);
   for (const error of leaderless.values()) throw error;
-  const answers = [...byLeader].map(async ([leader, led]) => {
+  const responses = [...byLeader].map(async ([leader, led]) => {
     const topics = byTopic(led).map(([name, indexes]) => ({
       name,
       partitions: indexes.map((partitionIndex) => ({ partitionIndex, offset: before })),
     }));
     const body = { topics, timeoutMs: cluster.config.requestTimeoutMs };
-    const answer = await cluster.toLeader(leader, led, DELETE_RECORDS, body);
-    return answer.topics.flatMap(({ name: topic, partitions: results }) =>
+    const response = await cluster.toLeader(leader, led, DELETE_RECORDS, body);
+    return response.topics.flatMap(({ name: topic, partitions: results }) =>
       results.map(({ partitionIndex: partition, errorCode, lowWatermark: earliest }) => {
         throwIfFailed({ errorCode }, `DeleteRecords of ${partitionName({ topic, partition })}`);
         return { topic, partition, earliest };
       }),
     );
   });
-  return (await Promise.all(answers)).flat();
+  return (await Promise.all(responses)).flat();
 }

@@ -26,9 +26,9 @@ export async function describeQuotas(cluster: Cluster, owner: QuotaOwner = {}): 
     matchType: match === null ? MatchType.DEFAULT : MatchType.EXACT,
     match,
   }));
-  const answer = await (await cluster.any()).send(DESCRIBE_QUOTAS, { components, strict: false });
-  throwIfFailed(answer, 'quotas');
-  return (answer.entries ?? []).map(({ entity, values }) => ({
+  const response = await (await cluster.any()).send(DESCRIBE_QUOTAS, { components, strict: false });
+  throwIfFailed(response, 'quotas');
+  return (response.entries ?? []).map(({ entity, values }) => ({
     owner: Object.fromEntries(entity.map(({ entityType, entityName }) => [entityType, entityName])),
     values: Object.fromEntries(values.map(({ key, value }) => [key, value])),
   }));

@@ -37,10 +37,10 @@ export async function alterReassignments(
   // Version 0 cannot forbid it.
   const allowReplicationFactorChange = mayResize || link.versionOf(alterPartitionReassignmentsRequest) === 0;
   const body = { timeoutMs: cluster.config.requestTimeoutMs, allowReplicationFactorChange, topics };
-  const answer = await link.send(ALTER_REASSIGNMENTS, body);
-  throwIfFailed(answer, 'the moves');
+  const response = await link.send(ALTER_REASSIGNMENTS, body);
+  throwIfFailed(response, 'the moves');
   const harmless: number[] = [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.NO_REASSIGNMENT_IN_PROGRESS];
-  for (const { name, partitions } of answer.responses) {
+  for (const { name, partitions } of response.responses) {
     for (const result of partitions) {
       if (!harmless.includes(result.errorCode)) throwIfFailed(result, `the move of ${name}-${result.partitionIndex}`);
     }
@@ -52,9 +52,9 @@ export async function listReassignments(
   cluster: Cluster,
 ): Promise<(TopicPartition & { readonly origin: number[]; readonly target: number[] })[]> {
   const body = { timeoutMs: cluster.config.requestTimeoutMs, topics: null };
-  const answer = await (await cluster.any()).send(LIST_REASSIGNMENTS, body);
-  throwIfFailed(answer, 'the moves');
-  return answer.topics.flatMap(({ name: topic, partitions }) =>
+  const response = await (await cluster.any()).send(LIST_REASSIGNMENTS, body);
+  throwIfFailed(response, 'the moves');
+  return response.topics.flatMap(({ name: topic, partitions }) =>
     partitions.map(({ partitionIndex: partition, replicas, addingReplicas, removingReplicas }) => ({
       topic,
       partition,

@@ -7,7 +7,7 @@ import { fromBrokers, reported } from '../client/reports.ts';
 import { count, type Finding } from './health/finding.ts';
 
 const LATEST_TIERED = -5;
-const PATIENCE_MS = 2000;
+const TIMEOUT_MS = 2000;
 /** A shorter failure is only a warning. */
 const PROBLEM_AFTER_MS = 60_000;
 
@@ -76,7 +76,7 @@ function findingOf(broker: number, { partitions, topics, sinceMs, waitingBytes, 
 
 /** The report is null for Apache Kafka, and for a broker that does not answer. */
 export function tierReports(cluster: Cluster, brokers: Iterable<number>) {
-  return fromBrokers(cluster, { patienceMs: PATIENCE_MS, brokers }, async (_, id) => {
+  return fromBrokers(cluster, { patienceMs: TIMEOUT_MS, brokers }, async (_, id) => {
     const report = id < 0 ? null : await reported(cluster, id, TIER_REPORT);
     return isTierReport(report) ? report : null;
   });

@@ -21,7 +21,7 @@ const SET_ON_TOPIC = 1;
 /** How long a broker's metadata may lag behind the controller's. */
 const METADATA_LAG_MS = 10_000;
 
-export interface TopicWish {
+export interface TopicChangeRequest {
   /** Names or patterns. */
   readonly topics: readonly string[];
   readonly partitions?: number | undefined;
@@ -63,7 +63,7 @@ export interface TopicPlan {
 }
 
 /** Lets the cluster check each change, so that none begins if one is wrong. */
-export async function planTopicChanges(cluster: Cluster, wish: TopicWish): Promise<TopicPlan> {
+export async function planTopicChanges(cluster: Cluster, wish: TopicChangeRequest): Promise<TopicPlan> {
   const { partitions: count, replicationFactor: factor } = wish;
   const matched = await matchTopics(cluster, wish.topics);
   const moves = factor === undefined ? [] : await movesFor(cluster, matched, factor);
@@ -106,7 +106,7 @@ export function refuseSystemTopicChanges({ topics }: TopicPlan, systemTopics: Sy
  */
 export async function changeTopics(
   cluster: Cluster,
-  wish: TopicWish,
+  wish: TopicChangeRequest,
   planned: TopicPlan,
   options: RunOptions,
 ): Promise<void> {
@@ -181,7 +181,7 @@ async function movesFor(cluster: Cluster, topics: readonly NamedTopic[], factor:
 }
 
 /** @param sizes the present numbers of replicas of the partitions that move */
-async function configsFor(cluster: Cluster, topic: string, wish: TopicWish, sizes: readonly number[]) {
+async function configsFor(cluster: Cluster, topic: string, wish: TopicChangeRequest, sizes: readonly number[]) {
   const { replicationFactor: factor } = wish;
   const wanted = new Map(Object.entries(wish.configs));
   if (factor === undefined && wanted.size === 0) return { configs: [] };

@@ -22,10 +22,10 @@ export interface User {
 }
 
 export async function describeUsers(cluster: Cluster): Promise<User[]> {
-  const answer = await (await cluster.any()).send(DESCRIBE_USERS, { users: null });
-  throwIfFailed(answer, 'users');
+  const response = await (await cluster.any()).send(DESCRIBE_USERS, { users: null });
+  throwIfFailed(response, 'users');
   const names = new Map<number, string>(scramMechanisms.map(({ type, name }) => [type, name]));
-  return answer.results.map(({ user: name, credentialInfos }) => ({
+  return response.results.map(({ user: name, credentialInfos }) => ({
     name,
     credentials: credentialInfos.map(({ mechanism, iterations }) => ({
       mechanism: names.get(mechanism) ?? String(mechanism),

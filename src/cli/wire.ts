@@ -17,7 +17,7 @@ export interface WireOptions {
 type WireError = { readonly name: string | null; readonly version: number | null; readonly error: string };
 
 /** The size in hex of Kafka's largest request by default, twice, with room for the other members. */
-const LONGEST_LINE_BYTES = 420 * 1024 * 1024;
+const MAX_LINE_BYTES = 420 * 1024 * 1024;
 const NEWLINE = 0x0a;
 
 /** Resolves when all lines were answered, or when the output was closed. */
@@ -27,11 +27,11 @@ export async function wire(
   { frame, signal }: WireOptions,
 ): Promise<void> {
   const transcode = frame ? wireFrame : wireBody;
-  async function* answers(source: AsyncIterable<Buffer | string>): AsyncGenerator<string> {
-    for await (const line of linesOf(source)) yield `${printable(answerTo(line, transcode))}\n`;
+  async function* responses(source: AsyncIterable<Buffer | string>): AsyncGenerator<string> {
+    for await (const line of linesOf(source)) yield `${printable(responseTo(line, transcode))}\n`;
   }
   try {
-    await pipeline(input, answers, output, { end: false, ...(signal === undefined ? {} : { signal }) });
+    await pipeline(input, responses, output, { end: false, ...(signal === undefined ? {} : { signal }) });
   } catch (error) {
     if (signal?.aborted !== true && !isBrokenPipe(error)) throw error;
   }
@@ -42,7 +42,7 @@ async function* linesOf(source: AsyncIterable<Buffer | string>): AsyncGenerator<
   let parts: Buffer[] = [];
   let bytes = 0;
   const take = (): Buffer | null => {
-    const line = bytes > LONGEST_LINE_BYTES ? null : Buffer.concat(parts);
+    const line = bytes > MAX_LINE_BYTES ? null : Buffer.concat(parts);
     parts = [];
     bytes = 0;
     return line;
@@ -57,22 +57,22 @@ async function* linesOf(source: AsyncIterable<Buffer | string>): AsyncGenerator<
       yield take();
     }
     bytes += chunk.length - start;
-    if (bytes > LONGEST_LINE_BYTES) parts = [];
+    if (bytes > MAX_LINE_BYTES) parts = [];
     else if (start < chunk.length) parts.push(chunk.subarray(start));
   }
   if (bytes > 0) yield take();
 }
 
-function answerTo(line: Buffer | null, transcode: typeof wireBody): string {
+function responseTo(line: Buffer | null, transcode: typeof wireBody): string {
   let name: string | undefined;
   let version: number | undefined;
   try {
-    if (line === null) throw new RangeError(`the line is longer than ${LONGEST_LINE_BYTES} bytes`);
+    if (line === null) throw new RangeError(`the line is longer than ${MAX_LINE_BYTES} bytes`);
     const members = objectIn(line);
     name = text(members, 'name');
     version = integer(members, 'version');
-    const answer: WireMessage = transcode(name, version, hexIn(members));
-    return JSON.stringify(answer);
+    const response: WireMessage = transcode(name, version, hexIn(members));
+    return JSON.stringify(response);
   } catch (error) {
     const failed: WireError = {
       name: name ?? null,

@@ -65,8 +65,8 @@ export function certificateAdvice(failure: unknown, { host }: Address): string {
 }
 
 /** Names the kind of server that answered instead of a broker. */
-export function whatAnswered(failure: unknown): string {
-  if (failure instanceof ConnectionError && failure.isUnanswered) {
+export function identifyProtocol(failure: unknown): string {
+  if (failure instanceof ConnectionError && failure.isWithoutResponse) {
     return 'The broker may still be starting, or hang. Its log says what it waits for, such as other controllers of a new cluster.';
   }
   const received = failure instanceof ConnectionError ? failure.received : undefined;

@@ -21,9 +21,9 @@ const SASL_AUTHENTICATE = [saslAuthenticateRequest, saslAuthenticateResponse] as
 const NEWEST_API_VERSIONS = 5;
 /** The share of a session after which the client logs in again. Brokers refuse that more than once a second. */
 const RENEW_FACTOR = 0.85;
-const SHORTEST_RENEWAL_MS = 1_000;
+const MIN_RENEWAL_MS = 1_000;
 /** Our limit for responses. The broker's limit for requests is `socket.request.max.bytes`. */
-const MAX_ANSWER_BYTES = 256 * 1024 * 1024;
+const MAX_RESPONSE_BYTES = 256 * 1024 * 1024;
 
 export interface ClientPorts {
   readonly clock: Clock;
@@ -121,7 +121,7 @@ export class BrokerConnection {
       clock,
       network,
       connectTimeoutMs,
-      maxFrameBytes: MAX_ANSWER_BYTES,
+      maxFrameBytes: MAX_RESPONSE_BYTES,
       memory,
     });
     const connection = new BrokerConnection(address, socket, config, { clock, random });
@@ -170,8 +170,8 @@ export class BrokerConnection {
     if (onClose !== undefined) this.#socket.onClose(onClose);
     const send = () => this.#send(api, version, body, Math.max(timeoutMs, this.#config.requestTimeoutMs));
     const isLoginDue = this.#config.sasl !== undefined && this.#clock.monotonic() >= this.#renewAtMs;
-    const answer = isLoginDue || this.#held !== undefined ? this.#afterLogin(send) : send();
-    return signal === undefined ? answer : unlessAborted(answer, signal);
+    const response = isLoginDue || this.#held !== undefined ? this.#afterLogin(send) : send();
+    return signal === undefined ? response : unlessAborted(response, signal);
   }
 
   close(): void {
@@ -206,8 +206,8 @@ export class BrokerConnection {
     body: Encodable<Req>,
     timeoutMs: number,
   ): Promise<Decoded<Res>> {
-    const answer = await this.#exchange(request, version, body, timeoutMs);
-    return decodeResponse(response, version, answer);
+    const result = await this.#exchange(request, version, body, timeoutMs);
+    return decodeResponse(response, version, result);
   }
 
   async #exchange<Req extends Message>(
@@ -223,15 +223,15 @@ export class BrokerConnection {
     const { host, port } = this.address;
     const late = this.#clock.after(timeoutMs, () => {
       const reason = `${host}:${port} did not answer ${request.name} within ${timeoutMs} ms`;
-      this.#socket.close(new ConnectionError(reason, { isUnanswered: true }));
+      this.#socket.close(new ConnectionError(reason, { isWithoutResponse: true }));
     });
     try {
-      const answer = await this.#socket.request(frame);
-      if (answer.length < 4 || answer.readInt32BE(0) !== correlationId) {
+      const response = await this.#socket.request(frame);
+      if (response.length < 4 || response.readInt32BE(0) !== correlationId) {
         this.#socket.close();
         throw new KafkaError('NETWORK_EXCEPTION', `${host}:${port} answered another request than ${request.name}`);
       }
-      return answer;
+      return response;
     } finally {
       late.cancel();
     }
@@ -243,16 +243,16 @@ export class BrokerConnection {
     const frame = await this.#exchange(apiVersionsRequest, NEWEST_API_VERSIONS, body, requestTimeoutMs);
     // A broker that does not know this version answers with version 0, and names its own (KIP-511).
     const isRefused = frame.length >= 6 && frame.readInt16BE(4) === ErrorCode.UNSUPPORTED_VERSION;
-    const answer = isRefused
+    const response = isRefused
       ? await this.#send(API_VERSIONS, apiVersionsIn(frame), body, requestTimeoutMs)
       : decodeResponse(apiVersionsResponse, NEWEST_API_VERSIONS, frame);
-    if (answer.errorCode !== ErrorCode.NONE) {
+    if (response.errorCode !== ErrorCode.NONE) {
       const { host, port, expected } = this.address;
-      const isAnother = answer.errorCode === ErrorCode.REBOOTSTRAP_REQUIRED;
+      const isAnother = response.errorCode === ErrorCode.REBOOTSTRAP_REQUIRED;
       const reason = isAnother ? `is not broker ${expected?.nodeId} of this cluster` : 'refuses ApiVersions';
-      throw new KafkaError(errorName(answer.errorCode), `${host}:${port} ${reason}`);
+      throw new KafkaError(errorName(response.errorCode), `${host}:${port} ${reason}`);
     }
-    for (const { apiKey, ...range } of answer.apiKeys) this.#versions.set(apiKey, range);
+    for (const { apiKey, ...range } of response.apiKeys) this.#versions.set(apiKey, range);
   }
 
   async #authenticate(sasl: SaslCredentials): Promise<void> {
@@ -299,16 +299,19 @@ export class BrokerConnection {
   }
 
   async #saslStep(token: string): Promise<string> {
-    const answer = await this.#sendForLogin(SASL_AUTHENTICATE, { authBytes: Buffer.from(token) });
-    if (answer.errorCode !== ErrorCode.NONE) {
-      throw new KafkaError(errorName(answer.errorCode), answer.errorMessage ?? 'the broker refused the credentials');
+    const response = await this.#sendForLogin(SASL_AUTHENTICATE, { authBytes: Buffer.from(token) });
+    if (response.errorCode !== ErrorCode.NONE) {
+      throw new KafkaError(
+        errorName(response.errorCode),
+        response.errorMessage ?? 'the broker refused the credentials',
+      );
     }
-    const lifetimeMs = Number(answer.sessionLifetimeMs);
+    const lifetimeMs = Number(response.sessionLifetimeMs);
     this.#renewAtMs =
       lifetimeMs > 0
-        ? this.#clock.monotonic() + Math.max(lifetimeMs * RENEW_FACTOR, SHORTEST_RENEWAL_MS)
+        ? this.#clock.monotonic() + Math.max(lifetimeMs * RENEW_FACTOR, MIN_RENEWAL_MS)
         : Number.POSITIVE_INFINITY;
-    return answer.authBytes.toString();
+    return response.authBytes.toString();
   }
 }
 

@@ -49,7 +49,7 @@ export class Cluster {
   readonly #apart = new Set<Cluster>();
   /** The set of the parent cluster that contains this one. */
   #siblings: Set<Cluster> | undefined;
-  #answered: Address | undefined;
+  #responded: Address | undefined;
   #hasConnected = false;
   #isClosed = false;
 
@@ -79,10 +79,10 @@ export class Cluster {
     const failures: unknown[] = [];
     // A silent broker costs a time-out each time it is tried.
     const known = [...this.config.bootstrapServers, ...this.#brokers.values()];
-    for (const address of new Set([this.#answered ?? [], known].flat())) {
+    for (const address of new Set([this.#responded ?? [], known].flat())) {
       try {
         const link = await this.at(address);
-        this.#answered = address;
+        this.#responded = address;
         return link;
       } catch (failure) {
         // If one broker refuses the credentials, all others will, too.
@@ -125,20 +125,20 @@ export class Cluster {
     askedId?: number,
   ): Promise<ClusterMetadata> {
     const body = { topics: topics?.map((name) => ({ name })) ?? null, allowAutoTopicCreation };
-    const answer = await (await (askedId === undefined ? this.any() : this.broker(askedId))).send(METADATA, body);
-    throwIfFailed(answer, 'Metadata');
-    const { clusterId } = answer;
-    for (const { nodeId, host, port } of answer.brokers) {
+    const response = await (await (askedId === undefined ? this.any() : this.broker(askedId))).send(METADATA, body);
+    throwIfFailed(response, 'Metadata');
+    const { clusterId } = response;
+    for (const { nodeId, host, port } of response.brokers) {
       this.#brokers.set(nodeId, { host, port, ...(clusterId !== null && { expected: { clusterId, nodeId } }) });
     }
-    for (const { name, partitions } of answer.topics) {
+    for (const { name, partitions } of response.topics) {
       // A list of all topics is not a sign that they will be used.
       if (topics === null && !this.#leaders.has(name ?? '')) continue;
       const leaders: number[] = [];
       for (const { partitionIndex, leaderId } of partitions) leaders[partitionIndex] = leaderId;
       this.#leaders.set(name ?? '', leaders);
     }
-    return answer;
+    return response;
   }
 
   /** A topic. Some of its partitions may have no leader. Rejects with UNKNOWN_TOPIC_OR_PARTITION and similar errors. */
@@ -190,9 +190,9 @@ export class Cluster {
   async findCoordinator(key: string, kind: CoordinatorKind = 'group'): Promise<Address & { readonly nodeId: number }> {
     const body = { key, keyType: kind === 'group' ? GROUP : TRANSACTION };
     const options = { maxVersion: FIND_COORDINATOR_VERSION };
-    const answer = await (await this.any()).send(FIND_COORDINATOR, body, options);
-    throwIfFailed(answer, `the coordinator of ${kind} ${key}`);
-    return answer;
+    const response = await (await this.any()).send(FIND_COORDINATOR, body, options);
+    throwIfFailed(response, `the coordinator of ${kind} ${key}`);
+    return response;
   }
 
   /** The connection to the coordinator of a group or transactional id. */
@@ -209,7 +209,7 @@ export class Cluster {
     key: string,
     api: Api<Req, Res>,
     body: Encodable<Req>,
-    check: (answer: Decoded<Res>) => void,
+    check: (response: Decoded<Res>) => void,
     {
       patienceMs,
       kind,
@@ -217,9 +217,9 @@ export class Cluster {
     }: SendOptions & { readonly patienceMs?: number; readonly kind?: CoordinatorKind } = {},
   ): Promise<Decoded<Res>> {
     return this.retrying(async () => {
-      const answer = await (await this.coordinator(key, kind)).send(api, body, options);
-      check(answer);
-      return answer;
+      const response = await (await this.coordinator(key, kind)).send(api, body, options);
+      check(response);
+      return response;
     }, patienceMs);
   }
 

@@ -90,8 +90,8 @@ export async function alterConfigs(
 ): Promise<void> {
   const { type: resourceType, name: resourceName } = resource;
   const resources = [{ resourceType, resourceName, configs: [...changes] }];
-  const answer = await (await linkFor(cluster, resource)).send(INCREMENTAL_ALTER_CONFIGS, { resources, validateOnly });
-  for (const response of answer.responses) throwIfFailed(response, `configuration of ${resourceName}`);
+  const result = await (await linkFor(cluster, resource)).send(INCREMENTAL_ALTER_CONFIGS, { resources, validateOnly });
+  for (const response of result.responses) throwIfFailed(response, `configuration of ${resourceName}`);
 }
 
 /** Requests about a broker or its loggers must go to that broker. The cluster-wide default belongs to no broker. */

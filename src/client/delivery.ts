@@ -31,7 +31,7 @@ export interface PartitionBatch {
 }
 
 /** The broker's response for a batch. */
-export interface BatchAnswer {
+export interface BatchResponse {
   readonly errorCode: number;
   readonly errorMessage?: string | null;
   readonly baseOffset: number;
@@ -40,13 +40,13 @@ export interface BatchAnswer {
 }
 
 /** Responses by partition. A `KafkaError` tells why there is none, so that the batch may be written. */
-export type BatchAnswers = ReadonlyMap<number, BatchAnswer | KafkaError>;
+export type BatchResponses = ReadonlyMap<number, BatchResponse | KafkaError>;
 
 /**
  * Sends batches, at most one for each partition, and returns the response of each. If it rejects with a `KafkaError`,
  * that applies to all of them.
  */
-export type SendBatches = (batches: readonly PartitionBatch[]) => Promise<BatchAnswers>;
+export type SendBatches = (batches: readonly PartitionBatch[]) => Promise<BatchResponses>;
 
 /** A broker refuses a whole batch with these, for instance for one record without a key in a compacted topic. */
 const ERRORS_OF_ONE_RECORD = ['MESSAGE_TOO_LARGE', 'RECORD_LIST_TOO_LARGE', 'INVALID_RECORD', 'INVALID_TIMESTAMP'];
@@ -118,13 +118,13 @@ export class Delivery {
           records: places.map((place) => this.#placed[place]!.record),
         })),
       );
-      const answers = await sent.catch(requestError);
+      const responses = await sent.catch(requestError);
       for (const batch of wave) {
         const { partition } = batch;
-        const given = answers instanceof KafkaError ? answers : answers.get(partition);
-        const answer = given ?? unanswered(this.topic, partition);
-        const error = answer instanceof KafkaError ? answer : errorOf(answer);
-        const isDoubtful = answer instanceof KafkaError || (error !== null && mayBeWritten(error));
+        const given = responses instanceof KafkaError ? responses : responses.get(partition);
+        const response = given ?? pending(this.topic, partition);
+        const error = response instanceof KafkaError ? response : errorOf(response);
+        const isDoubtful = response instanceof KafkaError || (error !== null && mayBeWritten(error));
         const behind = waiting.get(partition) ?? [];
         if (error !== null && this.#splitErrors.includes(error.error) && batch.places.length > 1) {
           // If the log has the batch after all, it refuses the halves, which have the same sequence.
@@ -132,16 +132,16 @@ export class Delivery {
         } else if (error !== null && (batch.mayBeWritten === true || isDoubtful)) {
           waiting.delete(partition);
           unsettled.set(partition, [{ ...batch, mayBeWritten: true }, ...behind]);
-          for (const each of [batch, ...behind]) this.#settle(each, answer, error);
-        } else this.#settle(batch, answer, error);
+          for (const each of [batch, ...behind]) this.#settle(each, response, error);
+        } else this.#settle(batch, response, error);
       }
     }
     this.#waiting = unsettled;
     return this.#outcomes;
   }
 
-  #settle({ places }: Batch, answer: BatchAnswer | KafkaError, error: KafkaError | null): void {
-    const { baseOffset, logAppendTimeMs } = answer instanceof KafkaError ? UNWRITTEN : answer;
+  #settle({ places }: Batch, response: BatchResponse | KafkaError, error: KafkaError | null): void {
+    const { baseOffset, logAppendTimeMs } = response instanceof KafkaError ? UNWRITTEN : response;
     places.forEach((place, i) => {
       const { partition, record } = this.#placed[place]!;
       this.#outcomes[place] = {
@@ -194,6 +194,6 @@ function mayBeWritten({ error }: KafkaError): boolean {
   return isRetriable(error) || error === 'UNKNOWN_SERVER_ERROR';
 }
 
-function unanswered(topic: string, partition: number): KafkaError {
+function pending(topic: string, partition: number): KafkaError {
   return new KafkaError('NETWORK_EXCEPTION', `the broker's answer lacks ${topic}-${partition}`);
 }

@@ -12,14 +12,14 @@ const MEANINGS: Readonly<Record<string, string>> = {
 
 /** The error in a response; null if there is none. `what` begins the message if the broker sent none. */
 export function errorOf(
-  answer: { readonly errorCode: number; readonly errorMessage?: string | null },
+  response: { readonly errorCode: number; readonly errorMessage?: string | null },
   what = 'the request',
 ): KafkaError | null {
-  if (answer.errorCode === ErrorCode.NONE) return null;
-  const name = errorName(answer.errorCode);
+  if (response.errorCode === ErrorCode.NONE) return null;
+  const name = errorName(response.errorCode);
   const meaning = MEANINGS[name];
   const message = meaning === undefined ? `${what} was answered ${name}` : `${what}: ${meaning}`;
-  const error = new KafkaError(name, answer.errorMessage || message);
+  const error = new KafkaError(name, response.errorMessage || message);
   // Shows the line of the program that sent the request.
   Error.captureStackTrace(error, errorOf);
   return error;

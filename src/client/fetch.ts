@@ -27,13 +27,13 @@ const FETCH_VERSION = 10;
 const DEFAULT_MAX_BYTES = 1024 * 1024;
 /** The budget of a read as a multiple of `maxBytes`, so that only compressed or tiny records reach it. */
 const BUDGET_FACTOR = 4;
-const LEAST_BUDGET_BYTES = 1024 * 1024;
+const MIN_BUDGET_BYTES = 1024 * 1024;
 /** The longest wait for one leader while others may have messages. */
 const SHARED_WAIT_MS = 500;
 /** Added to the wait of a request, until its answer is late. */
 const GRACE_MS = 5000;
 
-type PartitionAnswer = Decoded<typeof fetchResponse>['responses'][number]['partitions'][number];
+type PartitionResponse = Decoded<typeof fetchResponse>['responses'][number]['partitions'][number];
 
 export interface Position extends TopicPartition {
   readonly offset: number;
@@ -124,16 +124,16 @@ export class Fetcher {
     const fetched = (await Promise.all(free.map(({ send }) => send({ signal })))).flat();
     for (const [position, error] of leaderless) fetched.push(withoutMessages(position, error));
     if (maxWaitMs === 0 || !isIdle(fetched)) return fetched;
-    const answers = requests.map(async ({ key, send }) => {
+    const responses = requests.map(async ({ key, send }) => {
       const waiting =
         this.#waiting.get(key) ??
         send({ maxWaitMs: Math.min(maxWaitMs, SHARED_WAIT_MS) }).finally(() => this.#waiting.delete(key));
       this.#waiting.set(key, waiting);
-      const answer = await waiting;
-      if (isIdle(answer)) throw new Error('no messages');
-      return answer;
+      const response = await waiting;
+      if (isIdle(response)) throw new Error('no messages');
+      return response;
     });
-    const first = Promise.any(answers).catch(() => fetched);
+    const first = Promise.any(responses).catch(() => fetched);
     return signal === undefined ? first : unlessAborted(first, signal);
   }
 }
@@ -161,22 +161,22 @@ async function fetchFrom(
   };
   const sending = { maxVersion: FETCH_VERSION, timeoutMs: maxWaitMs + GRACE_MS, signal };
   try {
-    const answer = await cluster.toLeader(leader, led, FETCH, body, sending);
-    throwIfFailed(answer, 'Fetch');
+    const response = await cluster.toLeader(leader, led, FETCH, body, sending);
+    throwIfFailed(response, 'Fetch');
     const positions = new Map(led.map((position) => [partitionName(position), position]));
-    const answers = answer.responses.flatMap(({ topic, partitions }) =>
+    const responses = response.responses.flatMap(({ topic, partitions }) =>
       partitions.map((each) => ({ name: partitionName({ topic, partition: each.partitionIndex }), each })),
     );
-    const unpacker = new Unpacker(cluster.ports, Math.max(LEAST_BUDGET_BYTES, BUDGET_FACTOR * maxBytes));
+    const unpacker = new Unpacker(cluster.ports, Math.max(MIN_BUDGET_BYTES, BUDGET_FACTOR * maxBytes));
     const first = Math.max(
       0,
-      answers.findIndex(({ name }) => name === passedOver.get(leader)),
+      responses.findIndex(({ name }) => name === passedOver.get(leader)),
     );
     passedOver.delete(leader);
-    const fetched = new Array<FetchedPartition>(answers.length);
-    for (let turn = 0; turn < answers.length; turn++) {
-      const at = (first + turn) % answers.length;
-      const { name, each } = answers[at]!;
+    const fetched = new Array<FetchedPartition>(responses.length);
+    for (let turn = 0; turn < responses.length; turn++) {
+      const at = (first + turn) % responses.length;
+      const { name, each } = responses[at]!;
       const position = positions.get(name)!;
       if (unpacker.isSpent && !passedOver.has(leader)) passedOver.set(leader, name);
       try {
@@ -198,15 +198,15 @@ async function fetchFrom(
 
 async function withMessages(
   position: Position,
-  answer: PartitionAnswer,
+  response: PartitionResponse,
   { maxMessages = Number.POSITIVE_INFINITY, maxBytes = DEFAULT_MAX_BYTES, isolation, wants }: FetchOptions,
   unpacker: Unpacker,
 ): Promise<FetchedPartition> {
   const { topic, partition } = position;
   const isCommitted = isolation === 'read_committed';
-  const stored = answer.records ?? Buffer.alloc(0);
+  const stored = response.records ?? Buffer.alloc(0);
   const wanted = { fromOffset: position.offset, maxRecords: maxMessages, maxBytes };
-  const abortedTransactions = isCommitted ? (answer.abortedTransactions ?? []) : null;
+  const abortedTransactions = isCommitted ? (response.abortedTransactions ?? []) : null;
   const isAborted = abortedTransactions === null ? undefined : abortedFilter(abortedTransactions);
   const bytes = await unpacker.uncompressed(stored, wanted, isAborted);
   const isWanted = wants === undefined || (await wants(bytes));
@@ -233,7 +233,7 @@ async function withMessages(
       value,
       headers,
     })),
-    endOffset: isCommitted ? answer.lastStableOffset : answer.highWatermark,
+    endOffset: isCommitted ? response.lastStableOffset : response.highWatermark,
   };
 }
 

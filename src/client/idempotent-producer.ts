@@ -1,7 +1,7 @@
 import { ErrorCode } from '../../protocol/errors.ts';
 import { initProducerIdRequest, initProducerIdResponse } from '../../protocol/schema/22-init-producer-id.ts';
 import type { Cluster } from './cluster.ts';
-import type { BatchAnswers, PartitionBatch } from './delivery.ts';
+import type { BatchResponses, PartitionBatch } from './delivery.ts';
 import { throwIfFailed } from './errors.ts';
 
 const INIT_PRODUCER_ID = [initProducerIdRequest, initProducerIdResponse] as const;
@@ -43,22 +43,22 @@ export class IdempotentProducer {
     return cluster.retrying(async () => {
       const body = { transactionalId: null, transactionTimeoutMs: TRANSACTION_TIMEOUT_MS };
       const options = { maxVersion: INIT_PRODUCER_ID_VERSION };
-      const answer = await (await cluster.any()).send(INIT_PRODUCER_ID, body, options);
-      throwIfFailed(answer, 'InitProducerId');
-      return new IdempotentProducer(null, answer);
+      const response = await (await cluster.any()).send(INIT_PRODUCER_ID, body, options);
+      throwIfFailed(response, 'InitProducerId');
+      return new IdempotentProducer(null, response);
     });
   }
 
   /** Creates the producer of a transactional id. Aborts the transaction of an earlier one, which is fenced from now on. */
   static async initTransactional(cluster: Cluster, transactionalId: string): Promise<IdempotentProducer> {
-    const answer = await cluster.toCoordinator(
+    const response = await cluster.toCoordinator(
       transactionalId,
       INIT_PRODUCER_ID,
       { transactionalId, transactionTimeoutMs: TRANSACTION_TIMEOUT_MS },
       (got) => throwIfFailed(got, `InitProducerId of ${transactionalId}`),
       { kind: 'transaction', maxVersion: INIT_PRODUCER_ID_VERSION },
     );
-    return new IdempotentProducer(transactionalId, answer);
+    return new IdempotentProducer(transactionalId, response);
   }
 
   get identity(): ProducerIdentity {
@@ -76,9 +76,9 @@ export class IdempotentProducer {
     return { ...this.#identity, baseSequence, isTransactional: this.transactionalId !== null };
   }
 
-  answered(topic: string, batches: readonly PartitionBatch[], answers: BatchAnswers): void {
+  responded(topic: string, batches: readonly PartitionBatch[], responses: BatchResponses): void {
     for (const { partition, records } of batches) {
-      if (answers.get(partition)?.errorCode !== ErrorCode.NONE) continue;
+      if (responses.get(partition)?.errorCode !== ErrorCode.NONE) continue;
       const { baseSequence } = this.stamp(topic, partition);
       this.#sequences.set(`${topic}-${partition}`, (baseSequence + records.length) % SEQUENCES);
     }

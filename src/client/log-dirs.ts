@@ -16,9 +16,9 @@ export async function describeLogDirs(
   partitions: readonly TopicPartition[] | null = null,
 ): Promise<LogDir[]> {
   const topics = partitions && byTopic(partitions).map(([topic, indexes]) => ({ topic, partitions: indexes }));
-  const answer = await broker.send(DESCRIBE_LOG_DIRS, { topics });
-  throwIfFailed(answer, 'the log directories');
-  return answer.results;
+  const response = await broker.send(DESCRIBE_LOG_DIRS, { topics });
+  throwIfFailed(response, 'the log directories');
+  return response.results;
 }
 
 /** Samsa's default reserve for repairs: at most this, and at most a twentieth of the disk. */

@@ -83,8 +83,8 @@ async function newToken(source: TokenSource, ports: Ports): Promise<string> {
     if (clientId !== undefined) form.set('client_id', clientId);
   }
   const tls = await identityProviderTls(url, source);
-  const answer = JSON.parse(await readUrl(url, { timeoutMs: TIMEOUT_MS, form, headers, tls }));
-  const token = answer?.access_token ?? answer?.id_token;
+  const response = JSON.parse(await readUrl(url, { timeoutMs: TIMEOUT_MS, form, headers, tls }));
+  const token = response?.access_token ?? response?.id_token;
   if (typeof token !== 'string') throw new Error(`the answer of ${url} has no access_token`);
   return token;
 }

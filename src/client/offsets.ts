@@ -37,9 +37,9 @@ export async function listOffsets(
   const found = new Map<string, number>();
   await cluster.retrying(async () => {
     const left = partitions.filter((each) => !found.has(partitionName(each)));
-    const answer = await listOffsetsOnce(cluster, left, timestamp, isolation);
-    for (const [name, offset] of answer.found) found.set(name, offset);
-    if (answer.failure !== undefined) throw answer.failure;
+    const response = await listOffsetsOnce(cluster, left, timestamp, isolation);
+    for (const [name, offset] of response.found) found.set(name, offset);
+    if (response.failure !== undefined) throw response.failure;
   });
   return found;
 }
@@ -64,8 +64,8 @@ export async function listOffsetsOnce(
       })),
     };
     const { topics } = await cluster.toLeader(leader, led, LIST_OFFSETS, body, { maxVersion: LIST_OFFSETS_VERSION });
-    for (const { name: topic, partitions: answers } of topics) {
-      for (const { partitionIndex: partition, errorCode, offset } of answers) {
+    for (const { name: topic, partitions: responses } of topics) {
+      for (const { partitionIndex: partition, errorCode, offset } of responses) {
         const name = partitionName({ topic, partition });
         const error = errorOf({ errorCode }, `ListOffsets of ${name}`);
         if (error === null) {

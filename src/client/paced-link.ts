@@ -58,12 +58,12 @@ export class PacedLink implements BrokerLink {
     };
     this.#waiting.set(name, waiting);
     const signal = options?.signal;
-    const answer = new Promise<Decoded<Res>>((resolve) => {
+    const response = new Promise<Decoded<Res>>((resolve) => {
       waiting.requests.push(() => {
         if (signal?.aborted !== true) resolve(this.#send(api, body, options));
       });
     });
-    return signal === undefined ? answer : unlessAborted(answer, signal);
+    return signal === undefined ? response : unlessAborted(response, signal);
   }
 
   /** Waiting requests fail as those of a closed connection. */
@@ -77,8 +77,8 @@ export class PacedLink implements BrokerLink {
     body: Encodable<Req>,
     options: SendOptions | undefined,
   ): Promise<Decoded<Res>> {
-    const answer = this.#link.send(api, body, options);
-    answer.then(
+    const response = this.#link.send(api, body, options);
+    response.then(
       (value) => {
         const { throttleTimeMs } = Object(value);
         if (throttleTimeMs > 0) this.#throttles.add(api[0].name, throttleTimeMs);
@@ -86,7 +86,7 @@ export class PacedLink implements BrokerLink {
       // The caller gets the failure.
       () => {},
     );
-    return answer;
+    return response;
   }
 
   #release(name: string): void {

@@ -4,7 +4,13 @@ import type { CompressionType } from '../../protocol/records/compression.ts';
 import { produceRequest, produceResponse } from '../../protocol/schema/00-produce.ts';
 import { ConnectionError } from '../common/net/client-socket.ts';
 import type { Cluster } from './cluster.ts';
-import { type BatchAnswer, type BatchAnswers, Delivery, type PartitionBatch, type ProduceOutcome } from './delivery.ts';
+import {
+  type BatchResponse,
+  type BatchResponses,
+  Delivery,
+  type PartitionBatch,
+  type ProduceOutcome,
+} from './delivery.ts';
 import { requestError } from './errors.ts';
 import { IdempotentProducer } from './idempotent-producer.ts';
 import { type Message, recordSizeBound, toRecord } from './messages.ts';
@@ -106,11 +112,11 @@ export class Producer {
     batches: readonly PartitionBatch[],
     { acks = -1, timeoutMs = DEFAULT_TIMEOUT_MS, compression = 'none' }: ProduceOptions,
     identity: IdempotentProducer | undefined,
-  ): Promise<BatchAnswers> {
-    const answers = new Map<number, BatchAnswer | KafkaError>();
+  ): Promise<BatchResponses> {
+    const results = new Map<number, BatchResponse | KafkaError>();
     const placed = batches.map((batch) => ({ topic, ...batch }));
     const { byLeader, leaderless } = await groupByLeader(this.#cluster, placed);
-    for (const [{ partition }, error] of leaderless) answers.set(partition, error);
+    for (const [{ partition }, error] of leaderless) results.set(partition, error);
     const appendTo = async (
       leader: number,
       led: readonly (PartitionBatch & { readonly topic: string })[],
@@ -125,16 +131,16 @@ export class Producer {
       try {
         const { responses } = await this.#cluster.toLeader(leader, led, PRODUCE, body, options);
         for (const each of responses.flatMap(({ partitionResponses }) => partitionResponses)) {
-          answers.set(each.index, each);
+          results.set(each.index, each);
           if (isRetriable(errorName(each.errorCode))) this.#cluster.forgetLeader(topic, each.index);
         }
       } catch (failure) {
         const error = requestError(failure);
-        for (const { partition } of led) answers.set(partition, error);
+        for (const { partition } of led) results.set(partition, error);
       }
     };
     await Promise.all([...byLeader].map(([leader, led]) => appendTo(leader, led)));
-    identity?.answered(topic, batches, answers);
-    return answers;
+    identity?.responded(topic, batches, results);
+    return results;
   }
 }

@@ -13,9 +13,9 @@ export async function fromBrokers<T>(
   const ids = [...(brokers ?? (await cluster.metadata([])).brokers.map(({ nodeId }) => nodeId))].sort((a, b) => a - b);
   const late = new AbortController();
   const timer = cluster.ports.clock.after(patienceMs, () => late.abort(new Error('the broker does not answer')));
-  const answers = await Promise.allSettled(ids.map((id) => unlessAborted(ask(cluster, id), late.signal)));
+  const responses = await Promise.allSettled(ids.map((id) => unlessAborted(ask(cluster, id), late.signal)));
   timer.cancel();
-  return answers.map((each, at) => ({ id: ids[at]!, report: 'value' in each ? each.value : null }));
+  return responses.map((each, at) => ({ id: ids[at]!, report: 'value' in each ? each.value : null }));
 }
 
 /** A broker's report as JSON; null if it reports nothing. */

@@ -16,7 +16,7 @@ const OBJECT_BYTES = 64;
 /** Smaller uncompressed batches are within all limits of an excerpt. */
 const HARMLESS_BYTES = 16 * 1024;
 /** A record that is too large may have cost a gigabyte of decompression. So many of them use up a budget. */
-const MOST_TOO_LARGE = 4;
+const MAX_TOO_LARGE = 4;
 
 export class Unpacker {
   readonly #excerpt: Excerpt | undefined;
@@ -47,7 +47,7 @@ export class Unpacker {
     const isHarmless = isWanted && batch.compression === 'none' && batch.sizeInBytes <= HARMLESS_BYTES;
     const taken = isHarmless ? undefined : await this.#excerpt(batch.bytes(), wanted).catch(tooLarge);
     if (taken instanceof KafkaError) {
-      this.#spentBytes += this.#budgetBytes / MOST_TOO_LARGE;
+      this.#spentBytes += this.#budgetBytes / MAX_TOO_LARGE;
       return taken;
     }
     const part = taken === undefined ? batch : new BatchView(taken);

@@ -59,24 +59,24 @@ export class Faults {
   intercept({ handler, request, context, broker, afterwards }: Intercepted): Promise<void> | undefined {
     if (this.#active.size === 0 && !this.#held.has(context.session)) return undefined;
     const nameOf = (topicId: string): string | undefined => broker.image().topicsById.get(topicId)?.name;
-    const ofAnswer: ActiveFault[] = [];
+    const ofResponse: ActiveFault[] = [];
     for (const active of this.#active) {
       const { fault } = active;
       if (!this.#isTarget(fault, apiName(handler.request.name), context)) continue;
       if (fault.topic !== undefined && !topicsOf(handler.request, request, nameOf).has(fault.topic)) continue;
       if ('refuseWrites' in fault) {
         // The disk does not know requests, so all writes during such a request are affected.
-        if (isForSomeRequests(fault)) context.onAnswerSent(active.onEnd(refuseWrites(this.#disk(), fault, active)));
+        if (isForSomeRequests(fault)) context.onResponseSent(active.onEnd(refuseWrites(this.#disk(), fault, active)));
         continue;
       }
       if (fault.after === true) {
-        ofAnswer.push(active);
+        ofResponse.push(active);
         continue;
       }
       active.fire();
       return this.#strike(active, fault, context);
     }
-    if (ofAnswer.length > 0) afterwards.push(() => this.#strikeAnswer(ofAnswer, context));
+    if (ofResponse.length > 0) afterwards.push(() => this.#strikeResponse(ofResponse, context));
     return this.#held.get(context.session);
   }
 
@@ -84,7 +84,7 @@ export class Faults {
    * The first of these faults that still lasts affects the answer. Later answers of the connection wait for this one, but
    * their requests are served.
    */
-  #strikeAnswer(matching: readonly ActiveFault[], context: RequestContext): Promise<void> | undefined {
+  #strikeResponse(matching: readonly ActiveFault[], context: RequestContext): Promise<void> | undefined {
     const active = matching.find((each) => this.#active.has(each));
     if (active === undefined) return undefined;
     active.fire();

@@ -30,9 +30,9 @@ async function startForTests() {
   });
   return async (method: string, path: string, body?: object) => {
     const json = { headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) };
-    const answer = await fetch(`${url}${path}`, { method, ...(body === undefined ? {} : json) });
-    const text = await answer.text();
-    return { status: answer.status, body: text === '' ? undefined : JSON.parse(text) };
+    const response = await fetch(`${url}${path}`, { method, ...(body === undefined ? {} : json) });
+    const text = await response.text();
+    return { status: response.status, body: text === '' ? undefined : JSON.parse(text) };
   };
 }
 

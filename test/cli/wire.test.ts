@@ -5,7 +5,7 @@ import { describe, expect, test } from 'vitest';
 import { wire } from '../../src/cli/wire.ts';
 import { isLong } from '../support/long.ts';
 
-interface Answer {
+interface HandlerResponse {
   name: string | null;
   version: number | null;
   json?: unknown;
@@ -13,7 +13,7 @@ interface Answer {
   error?: string;
 }
 
-async function answers(input: Readable, frame = false): Promise<Answer[]> {
+async function responses(input: Readable, frame = false): Promise<HandlerResponse[]> {
   const parts: Buffer[] = [];
   const output = new Writable({
     write(chunk: Buffer, _, done) {
@@ -30,15 +30,15 @@ async function answers(input: Readable, frame = false): Promise<Answer[]> {
     .map((line) => JSON.parse(line));
 }
 
-function ask(lines: readonly (object | string)[], frame = false): Promise<Answer[]> {
+function ask(lines: readonly (object | string)[], frame = false): Promise<HandlerResponse[]> {
   const text = lines.map((line) => (typeof line === 'string' ? line : JSON.stringify(line))).join('\n');
-  return answers(Readable.from([Buffer.from(`${text}\n`)]), frame);
+  return responses(Readable.from([Buffer.from(`${text}\n`)]), frame);
 }
 
-async function askOne(line: object | string, frame = false): Promise<Answer> {
-  const [answer, ...more] = await ask([line], frame);
+async function askOne(line: object | string, frame = false): Promise<HandlerResponse> {
+  const [response, ...more] = await ask([line], frame);
   expect(more).toEqual([]);
-  return answer!;
+  return response!;
 }
 
 function golden(file: string): string {
@@ -62,7 +62,7 @@ describe('samsa wire', () => {
     { tags: 'both' },
     async (file) => {
       const lines = golden(file);
-      const expected: Answer[] = lines
+      const expected: HandlerResponse[] = lines
         .trimEnd()
         .split('\n')
         .map((line) => JSON.parse(line));
@@ -70,7 +70,7 @@ describe('samsa wire', () => {
       const chunks = Array.from({ length: Math.ceil(bytes.length / 65_536) }, (_, index) =>
         bytes.subarray(index * 65_536, (index + 1) * 65_536),
       );
-      const given = await answers(Readable.from(chunks));
+      const given = await responses(Readable.from(chunks));
       expect(given.map(({ name, version, hex }) => ({ name, version, hex }))).toEqual(
         expected.map(({ name, version, hex }) => ({ name, version, hex })),
       );
@@ -90,8 +90,8 @@ describe('samsa wire', () => {
   test('keeps tagged fields that it does not know', async () => {
     // One unknown tagged field: tag 99, 2 bytes.
     const hex = `${apiVersionsFrame.slice(24, -2)}016302beef`;
-    const answer = await askOne({ name: 'ApiVersionsRequest', version: 3, hex });
-    expect(answer).toMatchObject({ json: apiVersionsJson.body, hex });
+    const response = await askOne({ name: 'ApiVersionsRequest', version: 3, hex });
+    expect(response).toMatchObject({ json: apiVersionsJson.body, hex });
   });
 
   test('answers every line in order, also invalid ones', async () => {
@@ -144,11 +144,11 @@ describe('samsa wire', () => {
   test('takes lines in any chunks, and a last one without its end', async () => {
     const line = JSON.stringify({ name: 'HeartbeatResponse', version: 0, hex: '001b', type: 'héllo' });
     const bytes = Buffer.from(`${line}\r\n${line}`);
-    const given = await answers(Readable.from([...bytes].map((byte) => Buffer.of(byte))));
+    const given = await responses(Readable.from([...bytes].map((byte) => Buffer.of(byte))));
     expect(given.map(({ hex }) => hex)).toEqual(['001b', '001b']);
   });
 
-  test('returns nothing for empty input', async () => expect(await answers(Readable.from([]))).toEqual([]));
+  test('returns nothing for empty input', async () => expect(await responses(Readable.from([]))).toEqual([]));
 
   test('reads no faster than its answers are taken', { tags: 'long' }, async () => {
     const line = Buffer.from(`${JSON.stringify({ name: 'HeartbeatResponse', version: 0, hex: '001b' })}\n`);

@@ -27,10 +27,10 @@ async function startOldBroker(versions: number[]): Promise<number> {
       writer.int32(received.readInt32BE(8));
       const errorCode = isKnown ? ErrorCode.NONE : ErrorCode.UNSUPPORTED_VERSION;
       codec(apiVersionsResponse, isKnown ? apiVersion : 0).encode({ errorCode, apiKeys }, writer);
-      const answer = writer.toBuffer();
+      const response = writer.toBuffer();
       const size = Buffer.alloc(4);
-      size.writeInt32BE(answer.length);
-      socket.write(Buffer.concat([size, answer]));
+      size.writeInt32BE(response.length);
+      socket.write(Buffer.concat([size, response]));
     });
   });
   server.listen(0, '127.0.0.1');

@@ -129,13 +129,13 @@ describe('client of a cluster', () => {
       const connection = await BrokerConnection.open(...args);
       const send = connection.send.bind(connection);
       connection.send = async (api, ...rest) => {
-        const answer = await send(api, ...rest);
+        const response = await send(api, ...rest);
         if (api[0].name === produceRequest.name) {
-          const [topic] = (answer as unknown as Decoded<typeof produceResponse>).responses;
+          const [topic] = (response as unknown as Decoded<typeof produceResponse>).responses;
           const at = topic!.partitionResponses.findIndex(({ index }) => index === 1);
           if (at >= 0) topic!.partitionResponses.splice(at, 1);
         }
-        return answer;
+        return response;
       };
       return connection;
     };
@@ -155,14 +155,14 @@ describe('client of a cluster', () => {
           const { topicData } = body as unknown as Decoded<typeof produceRequest>;
           if (topicData[0]!.partitionData.some(({ index }) => index === 0)) throw failure;
         }
-        const answer = await send(api, body, ...rest);
+        const response = await send(api, body, ...rest);
         if (api[0].name === metadataRequest.name) {
           // Partition 0 is led by another broker, at the same address.
-          const { brokers, topics } = answer as unknown as Decoded<typeof metadataResponse>;
+          const { brokers, topics } = response as unknown as Decoded<typeof metadataResponse>;
           brokers.push({ ...brokers[0]!, nodeId: 99 });
           for (const each of topics[0]?.partitions ?? []) if (each.partitionIndex === 0) each.leaderId = 99;
         }
-        return answer;
+        return response;
       };
       return connection;
     };
@@ -200,13 +200,13 @@ describe('client of a cluster', () => {
       const connection = await BrokerConnection.open(address, ...rest);
       const send = connection.send.bind(connection);
       connection.send = async (api, ...others) => {
-        const answer = await send(api, ...others);
+        const response = await send(api, ...others);
         if (api[0].name === metadataRequest.name && !isGone) {
-          const { brokers, topics } = answer as unknown as Decoded<typeof metadataResponse>;
+          const { brokers, topics } = response as unknown as Decoded<typeof metadataResponse>;
           brokers.push({ ...brokers[0]!, nodeId: 99, host: 'localhost' });
           for (const each of topics[0]?.partitions ?? []) if (each.partitionIndex === 0) each.leaderId = 99;
         }
-        return answer;
+        return response;
       };
       return connection;
     };

@@ -156,14 +156,16 @@ test('heartbeats go on after the coordinator was away, and end with an error tha
 });
 
 test('a close leaves no member and no timer behind, also while the answer to the join is on its way', async () => {
-  let answer: ((nothing: undefined) => void) | undefined;
+  let response: ((nothing: undefined) => void) | undefined;
   // The first answer names a topic id, for which the member needs metadata.
   const { consumer, cluster, clock } = await newcomer('consumer', (request) =>
-    request === 'MetadataRequest' && answer === undefined ? new Promise((resolve) => (answer = resolve)) : undefined,
+    request === 'MetadataRequest' && response === undefined
+      ? new Promise((resolve) => (response = resolve))
+      : undefined,
   );
-  while (answer === undefined) await consumer.poll();
+  while (response === undefined) await consumer.poll();
   await consumer.close();
-  answer(undefined);
+  response(undefined);
   await expect.poll(() => clock.waiting.size).toBe(0);
   expect((await findGroup(cluster, 'g')).members).toEqual([]);
   await nextTurn();

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { ErrorCode, KafkaError } from '../../protocol/errors.ts';
-import { type BatchAnswer, Delivery, type PartitionBatch } from '../../src/client/delivery.ts';
+import { type BatchResponse, Delivery, type PartitionBatch } from '../../src/client/delivery.ts';
 import { toRecord } from '../../src/client/messages.ts';
 
 /** Two of them are more than goes into one batch. */
@@ -15,7 +15,7 @@ test('a batch with an unknown result is sent again before later ones, whatever e
   const sent: string[] = [];
   const answering =
     (error: keyof typeof ErrorCode) =>
-    async (batches: readonly PartitionBatch[]): Promise<Map<number, BatchAnswer>> => {
+    async (batches: readonly PartitionBatch[]): Promise<Map<number, BatchResponse>> => {
       for (const { records } of batches) sent.push(records.map(({ value }) => value?.toString('utf8', 0, 1)).join(''));
       return new Map([[0, { errorCode: ErrorCode[error], baseOffset: sent.length, logAppendTimeMs: -1 }]]);
     };
@@ -42,7 +42,7 @@ test('batches without an answer are sent again after a disconnect, acknowledged 
   const delivery = new Delivery('t', placed);
   const sent: string[] = [];
   const ended = new KafkaError('NETWORK_EXCEPTION', 'the connection was closed');
-  const send = async ([batch]: readonly PartitionBatch[]): Promise<Map<number, BatchAnswer>> => {
+  const send = async ([batch]: readonly PartitionBatch[]): Promise<Map<number, BatchResponse>> => {
     sent.push(String(batch!.records[0]!.value?.toString('utf8', 0, 1)));
     if (sent.length === 2) throw ended;
     return new Map([[0, { errorCode: ErrorCode.NONE, baseOffset: sent.length, logAppendTimeMs: -1 }]]);
@@ -59,7 +59,7 @@ test('a batch with an unknown result is split if it is too large for the topic',
   const delivery = new Delivery('t', placed);
   const errors = ['NOT_LEADER_OR_FOLLOWER', 'MESSAGE_TOO_LARGE', 'NONE', 'NONE'] as const;
   const sent: string[] = [];
-  const send = async ([batch]: readonly PartitionBatch[]): Promise<Map<number, BatchAnswer>> => {
+  const send = async ([batch]: readonly PartitionBatch[]): Promise<Map<number, BatchResponse>> => {
     const errorCode = ErrorCode[errors[sent.length]!];
     sent.push(batch!.records.map(({ value }) => String(value)).join(''));
     return new Map([[0, { errorCode, baseOffset: sent.length, logAppendTimeMs: -1 }]]);

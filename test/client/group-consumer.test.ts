@@ -68,21 +68,21 @@ test.each(PROTOCOLS)('%s: a commit that fails permanently is reported, and readi
 });
 
 test('classic: a member that starts at the latest offset gets records written between its join and its next poll', async () => {
-  let answer: ((nothing: undefined) => void) | undefined;
+  let response: ((nothing: undefined) => void) | undefined;
   const { consumer, cluster, client } = await newcomer(
     'classic',
     (request) => {
       if (request !== 'SyncGroupRequest') return undefined;
       return new Promise((resolve) => {
-        answer = resolve;
+        response = resolve;
       });
     },
     ['t'],
     'latest',
   );
   expect(await consumer.poll()).toEqual([]);
-  await eventually(() => expect(answer).toBeDefined());
-  answer!(undefined);
+  await eventually(() => expect(response).toBeDefined());
+  response!(undefined);
   await eventually(() => expect(consumer.assignment()).toMatchObject([{ offset: 1 }]));
   await client.produce('t', [{ value: 'b' }]);
   expect((await read(consumer)).map(({ value }) => String(value))).toEqual(['b']);
@@ -128,8 +128,8 @@ test.each(PROTOCOLS)(
         if (request !== 'ListOffsetsRequest' || isLed || !topics.some(({ name }) => name === 'u')) return undefined;
         const noLeader = { errorCode: ErrorCode.LEADER_NOT_AVAILABLE, timestamp: -1n, offset: -1, leaderEpoch: -1 };
         const found = { ...noLeader, errorCode: ErrorCode.NONE, offset: 0 };
-        const answerTo = (name: string) => [{ partitionIndex: 0, ...(name === 'u' ? noLeader : found) }];
-        return Promise.resolve({ topics: topics.map(({ name }) => ({ name, partitions: answerTo(name) })) });
+        const responseTo = (name: string) => [{ partitionIndex: 0, ...(name === 'u' ? noLeader : found) }];
+        return Promise.resolve({ topics: topics.map(({ name }) => ({ name, partitions: responseTo(name) })) });
       },
       ['t', 'u'],
     );
@@ -204,13 +204,13 @@ test.each(PROTOCOLS)('%s: heartbeats end when the client is closed without the c
 test('classic: a heartbeat under way at the close is the last one', async () => {
   let beats = 0;
   let lookups = 0;
-  let answer: ((nothing: undefined) => void) | undefined;
+  let response: ((nothing: undefined) => void) | undefined;
   const { consumer, cluster } = await member('classic', (request) => {
     if (request === 'FindCoordinatorRequest') lookups++;
     if (request !== 'HeartbeatRequest') return undefined;
     beats++;
     return new Promise<undefined>((resolve) => {
-      answer = resolve;
+      response = resolve;
     });
   });
   await eventually(() => expect(beats).toBe(1));
@@ -218,7 +218,7 @@ test('classic: a heartbeat under way at the close is the last one', async () => 
   const after = vi.spyOn(cluster.ports.clock, 'after');
   cluster.close();
   lookups = 0;
-  answer!(undefined);
+  response!(undefined);
   await nextTurn();
   expect([beats, lookups, after.mock.calls.length]).toEqual([1, 0, 0]);
 });
@@ -255,16 +255,16 @@ test('classic: a member whose commit fails with UNKNOWN_MEMBER_ID joins again be
 });
 
 test.each(PROTOCOLS)('%s: a failed join is reported by the next poll', async (protocol) => {
-  let answer: ((refusal: object) => void) | undefined;
+  let response: ((refusal: object) => void) | undefined;
   const { consumer, cluster } = await newcomer(protocol, (request) => {
-    if (request !== 'OffsetFetchRequest' || answer !== undefined) return undefined;
+    if (request !== 'OffsetFetchRequest' || response !== undefined) return undefined;
     return new Promise((resolve) => {
-      answer = resolve;
+      response = resolve;
     });
   });
   expect(await consumer.poll()).toEqual([]);
-  await eventually(() => expect(answer).toBeDefined());
-  answer!(refused);
+  await eventually(() => expect(response).toBeDefined());
+  response!(refused);
   await nextTurn();
   await expect(read(consumer)).rejects.toThrow(expect.objectContaining({ error: 'GROUP_AUTHORIZATION_FAILED' }));
   expect(await read(consumer)).toHaveLength(1);
@@ -273,19 +273,19 @@ test.each(PROTOCOLS)('%s: a failed join is reported by the next poll', async (pr
 });
 
 test('classic: a close in the middle of a join leaves no heartbeat behind', async () => {
-  let answer: ((nothing: undefined) => void) | undefined;
+  let response: ((nothing: undefined) => void) | undefined;
   const { consumer, cluster, clock } = await newcomer('classic', (request) => {
     if (request === 'LeaveGroupRequest') {
-      answer!(undefined);
+      response!(undefined);
       return nextTurn().then(() => undefined);
     }
     if (request !== 'OffsetFetchRequest') return undefined;
     return new Promise((resolve) => {
-      answer = resolve;
+      response = resolve;
     });
   });
   expect(await consumer.poll()).toEqual([]);
-  await eventually(() => expect(answer).toBeDefined());
+  await eventually(() => expect(response).toBeDefined());
   await consumer.close();
   cluster.close();
   expect(clock.waiting.size).toBe(0);

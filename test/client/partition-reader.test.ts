@@ -22,15 +22,15 @@ test('records of a partition are not lost if another partition of the response h
   // Partition 1 has just moved to another leader.
   const request = client.request.bind(client);
   client.request = async (...args) => {
-    const answer = await request(...args);
-    if ('responses' in answer && refusals-- > 0) {
-      const { responses } = answer as unknown as Decoded<typeof fetchResponse>;
+    const response = await request(...args);
+    if ('responses' in response && refusals-- > 0) {
+      const { responses } = response as unknown as Decoded<typeof fetchResponse>;
       for (const each of responses.flatMap(({ partitions }) => partitions)) {
         if (each.partitionIndex === 1)
           Object.assign(each, { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER, records: null });
       }
     }
-    return answer;
+    return response;
   };
   const reader = new PartitionReader(client.cluster.apart());
   reader.assign([

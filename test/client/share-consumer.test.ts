@@ -24,11 +24,11 @@ test('a new queue waits until all brokers know where it begins, also if another 
     // The first broker that is asked has the configs, and the next answers are from one that is behind.
     const resets = ['earliest', 'latest', 'latest', 'earliest'];
     spy.mockImplementation(async function (this: PacedLink, ...request) {
-      const answer = await send.apply(this, request);
-      for (const config of Object(answer).results?.[0].configs ?? []) {
+      const response = await send.apply(this, request);
+      for (const config of Object(response).results?.[0].configs ?? []) {
         if (config.name === 'share.auto.offset.reset') config.value = resets.shift();
       }
-      return answer;
+      return response;
     });
     await prepareQueue(scene.client, GROUP, {}, () => {});
     expect(resets).toEqual([]);

@@ -21,7 +21,7 @@ async function holdingThree(errorFor: (ranges: string[]) => number) {
   const clock = new SimulatedClock();
   const requests: string[] = [];
   const records = buildBatch([0, 1, 2].map(() => ({ timestamp: 0, key: null, value: null })));
-  const answerOf = (fields: object) => ({
+  const responseOf = (fields: object) => ({
     errorCode: 0,
     acquisitionLockTimeoutMs: 30_000,
     responses: [{ topicId: 'id', partitions: [{ partitionIndex: 0, errorCode: 0, ...fields }] }],
@@ -31,13 +31,13 @@ async function holdingThree(errorFor: (ranges: string[]) => number) {
       return { errorCode: 0, clusterId: null, brokers: [{ nodeId: 1, host: 'broker', port: 1 }], topics: [] };
     }
     if (name === 'ShareFetchRequest') {
-      return answerOf({ records, acquiredRecords: [{ firstOffset: 0, lastOffset: 2, deliveryCount: 1 }] });
+      return responseOf({ records, acquiredRecords: [{ firstOffset: 0, lastOffset: 2, deliveryCount: 1 }] });
     }
     const ranges = body.topics[0]!.partitions[0]!.acknowledgementBatches.map(
       ({ firstOffset, lastOffset, acknowledgeTypes }) => `${firstOffset}-${lastOffset}:${acknowledgeTypes}`,
     );
     requests.push(`epoch ${body.shareSessionEpoch} ${ranges}`);
-    return answerOf({ errorCode: errorFor(ranges) });
+    return responseOf({ errorCode: errorFor(ranges) });
   };
   const link = { isClosed: false, versionOf: () => 2, close() {}, send } as unknown as BrokerLink;
   const config = clientConfig(new Map(), () => '');

@@ -15,8 +15,8 @@ function loseAnswers(client: LocalClient, share: number): { lost: number } {
   const count = { lost: 0 };
   const request = client.request.bind(client);
   client.request = async (...given) => {
-    const answer = await request(...given);
-    if (random.float() >= share) return answer;
+    const response = await request(...given);
+    if (random.float() >= share) return response;
     count.lost += 1;
     throw new KafkaError('NETWORK_EXCEPTION', 'the answer was lost');
   };

@@ -88,12 +88,12 @@ describe('reset', () => {
     for (let round = 0; round < 10; round++) {
       await broker.reset();
       const values = Array.from({ length: 50 }, (_, i) => `${i}`);
-      const answers: Promise<number>[] = [];
+      const responses: Promise<number>[] = [];
       for (const value of values) {
-        answers.push(produceTo(client, 't', value));
+        responses.push(produceTo(client, 't', value));
         for (let turns = 0; turns < round; turns++) await new Promise((resolve) => setImmediate(resolve));
       }
-      expect(await Promise.all(answers)).toEqual(values.map(() => 0));
+      expect(await Promise.all(responses)).toEqual(values.map(() => 0));
       expect(text(await broker.records('t'))).toEqual(values);
     }
   });

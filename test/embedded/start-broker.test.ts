@@ -56,10 +56,10 @@ describe('embedded broker', () => {
     const client = await connected(broker);
     const { topics } = await client.request(metadata, 12, { topics: [{ name: 't' }] });
     expect(topics).toMatchObject([{ name: 't', errorCode: 0 }]);
-    const answer = await client.request(fetch, 12, {
+    const response = await client.request(fetch, 12, {
       topics: [{ topic: 't', partitions: [{ partition: 0, partitionMaxBytes: 1_000 }] }],
     });
-    expect(answer.responses[0]!.partitions[0]!.highWatermark).toBe(1);
+    expect(response.responses[0]!.partitions[0]!.highWatermark).toBe(1);
   });
 
   test('twenty run side by side in a process, each with its own port and topics', { tags: 'long' }, async () => {

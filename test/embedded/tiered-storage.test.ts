@@ -23,8 +23,8 @@ it('embedded readers, HTTP and share groups read records that have left the disk
   for (const value of values) await broker.produce('orders', { value });
   const topics = [{ name: 'orders', partitions: [{ partitionIndex: 0, timestamp: EARLIEST_LOCAL }] }];
   await broker.waitFor(async () => {
-    const answer = await broker.client.request(api.listOffsets, 9, { replicaId: -1, topics });
-    expect(answer.topics[0]!.partitions[0]!.offset).toBe(3);
+    const result = await broker.client.request(api.listOffsets, 9, { replicaId: -1, topics });
+    expect(result.topics[0]!.partitions[0]!.offset).toBe(3);
   }, POLL_TIMEOUT_MS);
 
   expect((await broker.records('orders')).map(({ value }) => String(value))).toEqual(values);

@@ -127,11 +127,11 @@ describe('a transaction', () => {
   test('says so if its coordinator does not answer the commit', async () => {
     const request = { api: 'EndTxn', clientId: 'samsa-embedded' };
     const fault = broker.faults.inject({ ...request, error: 'COORDINATOR_NOT_AVAILABLE' });
-    const unanswered = broker.transaction((tx) => tx.send('bills', { value: '12' }));
-    const answer = expect(unanswered).rejects.toThrow('it is unknown whether the transaction was committed');
+    const pending = broker.transaction((tx) => tx.send('bills', { value: '12' }));
+    const response = expect(pending).rejects.toThrow('it is unknown whether the transaction was committed');
     await fault.whenFired(1);
     await broker.clock.advance(61_000);
-    await answer;
+    await response;
     fault.remove();
     await broker.transaction((tx) => tx.send('bills', { value: '13' }));
     expect(text(await broker.records('bills'))).toEqual(['13']);
@@ -164,9 +164,9 @@ describe('beside an open transaction', () => {
     await broker.transaction(async (tx) => {
       await tx.commitOffsets('billing', [{ topic: 'orders', partition: 0, offset: 1 }]);
       const topics = [{ name: 'orders', partitionIndexes: [0] }];
-      const answer = await broker.client.request(offsetFetch, 7, { groupId: 'billing', topics, requireStable: true });
+      const response = await broker.client.request(offsetFetch, 7, { groupId: 'billing', topics, requireStable: true });
       const errorCode = ErrorCode.UNSTABLE_OFFSET_COMMIT;
-      expect(answer.topics[0]!.partitions[0]).toMatchObject({ committedOffset: -1, errorCode });
+      expect(response.topics[0]!.partitions[0]).toMatchObject({ committedOffset: -1, errorCode });
     });
   });
 });

@@ -28,10 +28,10 @@ test(
       });
       const input = Readable.from([Buffer.concat(lines.flatMap((text) => [text, Buffer.from('\n')]))]);
       await wire(input, output, { frame: random.below(2) === 0 });
-      const answers = Buffer.concat(parts).toString().split('\n').slice(0, -1);
-      expect(answers).toHaveLength(lines.length);
-      for (const answer of answers) {
-        const members: object = JSON.parse(answer);
+      const responses = Buffer.concat(parts).toString().split('\n').slice(0, -1);
+      expect(responses).toHaveLength(lines.length);
+      for (const response of responses) {
+        const members: object = JSON.parse(response);
         expect('error' in members || 'hex' in members).toBe(true);
       }
     }),

@@ -32,8 +32,8 @@ class Watched extends NewNodes {
       ...{ name, numPartitions: -1, replicationFactor: -1, assignments: [{ partitionIndex: 0, brokerIds }] },
       configs: Object.entries(configs).map(([key, value]) => ({ name: key, value })),
     };
-    const answer = this.client.then((client) => client.send(api.createTopics, { topics: [topic] }));
-    expect((await this.time.finish(answer, SOON_MS)).topics[0]!.errorCode).toBe(0);
+    const response = this.client.then((client) => client.send(api.createTopics, { topics: [topic] }));
+    expect((await this.time.finish(response, SOON_MS)).topics[0]!.errorCode).toBe(0);
   }
 
   kill(id: number): void {

@@ -25,12 +25,12 @@ export async function runCreatedTopics(seed: number): Promise<CreatedTopicsRun> 
   const created = new Map<string, string>();
   const createTopic = async (name: string): Promise<void> => {
     const node = world.pick(world.nodes);
-    const answer = node === undefined ? undefined : await world.createTopic(node, name, 1).catch(() => undefined);
-    if (node === undefined || answer?.errorCode !== ErrorCode.NONE) return;
-    created.set(name, answer.topicId);
+    const response = node === undefined ? undefined : await world.createTopic(node, name, 1).catch(() => undefined);
+    if (node === undefined || response?.errorCode !== ErrorCode.NONE) return;
+    created.set(name, response.topicId);
     // It may have been killed since, or have started again.
     const asked = world.nodes.find(({ id }) => id === node.id);
-    if (asked !== undefined && imageOf(asked).topicsByName.get(name)?.id !== answer.topicId) {
+    if (asked !== undefined && imageOf(asked).topicsByName.get(name)?.id !== response.topicId) {
       throw new Violation(`node ${node.id} said that ${name} is there, and does not know it`);
     }
     // The worst moment for a controller that answered too early.

@@ -74,8 +74,8 @@ export class OneBroker extends World {
   async createTopics(topics: readonly { readonly name: string; readonly numPartitions: number }[]): Promise<void> {
     const broker = await this.finish(this.newClient().any());
     const wanted = topics.map((topic) => ({ ...topic, replicationFactor: 1 }));
-    const answer = await this.finish(broker.send(api.createTopics, { topics: wanted }));
-    for (const { errorCode, errorMessage } of answer.topics) if (errorCode !== 0) throw new Error(`${errorMessage}`);
+    const response = await this.finish(broker.send(api.createTopics, { topics: wanted }));
+    for (const { errorCode, errorMessage } of response.topics) if (errorCode !== 0) throw new Error(`${errorMessage}`);
   }
 
   finish<T>(work: Promise<T>): Promise<T> {

@@ -34,10 +34,10 @@ async function replicated(seed: number, settings: Readonly<Record<string, string
       const place = { topic: 'orders', partition: index };
       const [leaderId] = await client.leadersOf([place]);
       const { responses } = await client.toLeader(leaderId!, [place], api.produce, request, { maxVersion: 12 });
-      const answer = responses[0]!.partitionResponses[0]!;
-      if (answer.errorCode !== ErrorCode.NONE) client.forgetLeader('orders', index);
-      throwIfFailed(answer);
-      return answer.baseOffset;
+      const response = responses[0]!.partitionResponses[0]!;
+      if (response.errorCode !== ErrorCode.NONE) client.forgetLeader('orders', index);
+      throwIfFailed(response);
+      return response.baseOffset;
     });
   const logs = async () => {
     const files = await world.finish(Promise.all(world.machines.map(({ disk }) => disk.readFile(LOG))));
@@ -224,8 +224,8 @@ it('a consumer reads from the replica in its rack (KIP-392)', async () => {
     const partitions = [{ partition: 0, fetchOffset, partitionMaxBytes: 1000 }];
     const request = { maxWaitMs: 10_000, minBytes: 1, rackId: `rack${follower.id}` };
     const topics = [{ topic: 'orders', partitions }];
-    const answer = await (await client.broker(id)).send(api.fetch, { ...request, topics }, { maxVersion: 12 });
-    return answer.responses[0]!.partitions[0]!;
+    const response = await (await client.broker(id)).send(api.fetch, { ...request, topics }, { maxVersion: 12 });
+    return response.responses[0]!.partitions[0]!;
   };
   // The follower has told the leader its log start with its fetches.
   const sent = await world.finish(fetchFrom(leader().id, 0));

@@ -209,9 +209,9 @@ async function readInto(
     ...{ sessionId: 0, sessionEpoch: -1, forgottenTopicsData: [], rackId: '' },
     topics: [{ topic: topic!, partitions }],
   });
-  const answer = responses[0]!.partitions[0]!;
+  const response = responses[0]!.partitions[0]!;
   try {
-    for (const batch of batches(answer.records ?? Buffer.alloc(0))) {
+    for (const batch of batches(response.records ?? Buffer.alloc(0))) {
       if (!batch.isValid()) break;
       for (const { offset, value } of records(batch)) served.set(offset, String(value));
     }
@@ -219,5 +219,5 @@ async function readInto(
     // A consumer fails here, too.
     if (!(error instanceof KafkaError)) throw error;
   }
-  return ![0, 2].includes(answer.errorCode);
+  return ![0, 2].includes(response.errorCode);
 }

@@ -69,9 +69,9 @@ export async function served(broker: Broker): Promise<Served> {
   const found: Served = new Map();
   for (const { name, partitions } of topics) {
     for (const { partitionIndex: partition, leaderId } of partitions) {
-      const [answer] = await client.fetch({ partitions: [{ topic: name!, partition, offset: 0 }] });
-      const values = answer!.messages.map(({ value }) => String(value));
-      found.set(`${name}-${partition}`, leaderId < 0 || answer!.error !== null ? 'offline' : new Set(values));
+      const [response] = await client.fetch({ partitions: [{ topic: name!, partition, offset: 0 }] });
+      const values = response!.messages.map(({ value }) => String(value));
+      found.set(`${name}-${partition}`, leaderId < 0 || response!.error !== null ? 'offline' : new Set(values));
     }
   }
   return found;

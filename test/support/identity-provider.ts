@@ -44,7 +44,7 @@ export async function startIdentityProvider(tls?: ServerOptions) {
       server.close();
     },
   };
-  const answer = (path: string | undefined, authorization = '', body: string): [number, object] => {
+  const result = (path: string | undefined, authorization = '', body: string): [number, object] => {
     if (provider.isDown) return [503, {}];
     if (path === '/keys') {
       provider.keyReads++;
@@ -66,7 +66,7 @@ export async function startIdentityProvider(tls?: ServerOptions) {
     if (path === '/redirect') return void response.writeHead(307, { location }).end();
     if (path === '/keys' && !/\*\/\*|application\/jwk-set\+json/.test(request.headers.accept ?? '*/*'))
       return void response.writeHead(406).end();
-    const [status, body] = answer(request.url, request.headers.authorization, (await request.toArray()).join(''));
+    const [status, body] = result(request.url, request.headers.authorization, (await request.toArray()).join(''));
     response.writeHead(status, { 'content-type': 'application/json' }).end(JSON.stringify(body));
   };
   const server = tls === undefined ? createServer(listener) : createHttpsServer(tls, listener);

@@ -60,9 +60,9 @@ export class RawClient {
   sendFrame(frame: Buffer): Promise<Buffer> {
     const size = Buffer.alloc(4);
     size.writeInt32BE(frame.length);
-    const answer = new Promise<Buffer>((resolve, reject) => this.#waiting.push({ resolve, reject }));
+    const response = new Promise<Buffer>((resolve, reject) => this.#waiting.push({ resolve, reject }));
     this.socket.write(Buffer.concat([size, frame]));
-    return answer;
+    return response;
   }
 
   /** One request and its decoded answer. */
@@ -73,8 +73,8 @@ export class RawClient {
     clientId = 'raw',
   ): Promise<Decoded<Res>> {
     const correlationId = ++this.#correlationId;
-    const answer = await this.sendFrame(encodeFrame(request, version, correlationId, body, clientId));
-    const reader = new Reader(answer);
+    const result = await this.sendFrame(encodeFrame(request, version, correlationId, body, clientId));
+    const reader = new Reader(result);
     const isFlexible = inVersions(response.flexible, version) && response.apiKey !== 18;
     const header = codec(responseHeader, isFlexible ? 1 : 0).decode(reader);
     if (header.correlationId !== correlationId) throw new Error(`answer to ${header.correlationId}`);

@@ -14,9 +14,9 @@ export async function reassign(
   partitions: readonly { readonly partitionIndex: number; readonly replicas: readonly number[] }[],
 ): Promise<void> {
   const body = { timeoutMs: cluster.config.requestTimeoutMs, topics: [{ name, partitions }] };
-  const answer = await (await cluster.any()).send(ALTER_REASSIGNMENTS, body);
-  throwIfFailed(answer, `topic ${name}`);
-  for (const { partitions: results } of answer.responses) {
+  const response = await (await cluster.any()).send(ALTER_REASSIGNMENTS, body);
+  throwIfFailed(response, `topic ${name}`);
+  for (const { partitions: results } of response.responses) {
     for (const result of results) throwIfFailed(result, `partition ${result.partitionIndex} of the topic ${name}`);
   }
 }

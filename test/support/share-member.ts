@@ -94,8 +94,8 @@ export function partitionsOf({ responses }: Decoded<typeof shareFetchResponse>) 
 }
 
 /** Each acquired offset, with the value that the answer has for it. */
-export function deliveredBy(answer: Decoded<typeof shareFetchResponse>): Delivered[] {
-  return partitionsOf(answer).flatMap(({ partitionIndex: partition, acquiredRecords, records: bytes }) => {
+export function deliveredBy(response: Decoded<typeof shareFetchResponse>): Delivered[] {
+  return partitionsOf(response).flatMap(({ partitionIndex: partition, acquiredRecords, records: bytes }) => {
     const data = allBatches(bytes ?? Buffer.alloc(0)).filter(({ isControl }) => !isControl);
     const values = new Map(
       data.flatMap((batch) => [...records(batch)]).map(({ offset, value }) => [offset, `${value}`]),

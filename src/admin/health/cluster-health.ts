@@ -57,12 +57,12 @@ export interface ClusterHealth {
  */
 export async function clusterHealth(cluster: Cluster, patienceMs: number): Promise<ClusterHealth> {
   const link = await cluster.any();
-  const answer = await describeBrokers(link);
+  const response = await describeBrokers(link);
   const { topics } = await cluster.metadata(null);
   const topicNames = topics.flatMap(({ name }) => name ?? []);
   const minIsrs = await topicConfigs(link, topicNames, MIN_ISR);
-  const registered = new Set(answer.brokers.map(({ brokerId }) => brokerId));
-  const live = new Set(answer.brokers.flatMap(({ brokerId, isFenced }) => (isFenced ? [] : [brokerId])));
+  const registered = new Set(response.brokers.map(({ brokerId }) => brokerId));
+  const live = new Set(response.brokers.flatMap(({ brokerId, isFenced }) => (isFenced ? [] : [brokerId])));
   // The answers of a connection come in order, and that about the quorum may not come at all.
   const apart = cluster.apart();
   const [quorum, { logDirs, unreachable }] = await Promise.all([
@@ -75,7 +75,7 @@ export async function clusterHealth(cluster: Cluster, patienceMs: number): Promi
   const nodes = [...new Set([...registered, ...controllers.keys()])]
     .sort((a, b) => a - b)
     .map((id): NodeHealth => {
-      const broker = answer.brokers.find(({ brokerId }) => brokerId === id);
+      const broker = response.brokers.find(({ brokerId }) => brokerId === id);
       const controller = controllers.get(id);
       const isUp = broker === undefined ? isKnown && !isSilent(controller!, quorum.voters) : live.has(id);
       return {
@@ -103,7 +103,7 @@ export async function clusterHealth(cluster: Cluster, patienceMs: number): Promi
     ).flat(),
   ];
   return {
-    clusterId: answer.clusterId,
+    clusterId: response.clusterId,
     controllerId: isKnown && quorum.leaderId >= 0 ? quorum.leaderId : null,
     nodes,
     // The metadata calls a broker well until the controller fences it.
@@ -114,9 +114,9 @@ export async function clusterHealth(cluster: Cluster, patienceMs: number): Promi
 /** The registered brokers. Older clusters leave out those that are fenced. */
 export async function describeBrokers(link: BrokerLink) {
   const isNew = (link.versionOf(describeClusterRequest) ?? 0) >= FIRST_VERSION_WITH_FENCED;
-  const answer = await link.send(DESCRIBE_CLUSTER, isNew ? { includeFencedBrokers: true } : {});
-  throwIfFailed(answer, 'the cluster');
-  return answer;
+  const response = await link.send(DESCRIBE_CLUSTER, isNew ? { includeFencedBrokers: true } : {});
+  throwIfFailed(response, 'the cluster');
+  return response;
 }
 
 function unreachableFinding({ id, state, endpoint }: NodeHealth): Finding[] {

@@ -13,14 +13,14 @@ import { isSilent, type QuorumHealth, type QuorumReplica } from './quorum-health
 const DESCRIBE_QUORUM = [describeQuorumRequest, describeQuorumResponse] as const;
 const METADATA_TOPIC = '__cluster_metadata';
 
-type QuorumAnswer = Decoded<typeof describeQuorumResponse>;
-type QuorumState = QuorumAnswer['topics'][number]['partitions'][number];
+type QuorumResponse = Decoded<typeof describeQuorumResponse>;
+type QuorumState = QuorumResponse['topics'][number]['partitions'][number];
 
 interface Quorum extends QuorumState {
   /** The host of each voter's listener, by id. Empty before version 2 of DescribeQuorum. */
   readonly voterHosts: ReadonlyMap<number, string>;
   /** The listeners of the voters. */
-  readonly nodes: QuorumAnswer['nodes'];
+  readonly nodes: QuorumResponse['nodes'];
 }
 
 /** The controllers, or why they are unknown. */
@@ -96,12 +96,12 @@ async function roleOf(
 /** The state of the metadata log's replicas, as the active controller knows it. */
 export async function quorumOf(cluster: Cluster, signal?: AbortSignal): Promise<Quorum> {
   const topics = [{ topicName: METADATA_TOPIC, partitions: [{ partitionIndex: 0 }] }];
-  const answer = await (await cluster.any()).send(DESCRIBE_QUORUM, { topics }, { signal });
-  throwIfFailed(answer, 'the quorum');
-  const partition = answer.topics[0]!.partitions[0]!;
+  const response = await (await cluster.any()).send(DESCRIBE_QUORUM, { topics }, { signal });
+  throwIfFailed(response, 'the quorum');
+  const partition = response.topics[0]!.partitions[0]!;
   throwIfFailed(partition, 'the quorum');
-  const hosts = answer.nodes.flatMap(({ nodeId, listeners: [first] }) =>
+  const hosts = response.nodes.flatMap(({ nodeId, listeners: [first] }) =>
     first ? [[nodeId, first.host] as const] : [],
   );
-  return { ...partition, voterHosts: new Map(hosts), nodes: answer.nodes };
+  return { ...partition, voterHosts: new Map(hosts), nodes: response.nodes };
 }

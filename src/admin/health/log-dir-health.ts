@@ -59,13 +59,13 @@ export async function askForLogDirs(
   const ask = async (id: number) => describeLogDirs(await cluster.broker(id), withSizes ? null : []);
   const late = new AbortController();
   const timer = cluster.ports.clock.after(patienceMs, () => late.abort(new Error('the broker does not answer')));
-  const answers = await Promise.allSettled(ids.map((id) => unlessAborted(ask(id), late.signal)));
+  const responses = await Promise.allSettled(ids.map((id) => unlessAborted(ask(id), late.signal)));
   timer.cancel();
   const logDirs = new Map<number, readonly LogDir[]>();
   const unreachable = new Set<number>();
-  for (const [at, answer] of answers.entries()) {
-    if (answer.status === 'fulfilled') logDirs.set(ids[at]!, answer.value);
-    else if (answer.reason instanceof ConnectionError || answer.reason === late.signal.reason)
+  for (const [at, response] of responses.entries()) {
+    if (response.status === 'fulfilled') logDirs.set(ids[at]!, response.value);
+    else if (response.reason instanceof ConnectionError || response.reason === late.signal.reason)
       unreachable.add(ids[at]!);
   }
   return { logDirs, unreachable };

@@ -8,9 +8,9 @@ import type { TopicMetadata } from '../../client/cluster.ts';
 import { count, type Finding } from './finding.ts';
 
 export const MIN_ISR = 'min.insync.replicas';
-const MOST_PARTITIONS = 5;
+const MAX_PARTITIONS = 5;
 /** Each topic needs something done, so all are named as long as people can read them. JSON has them all. */
-const MOST_TOPICS = 100;
+const MAX_TOPICS = 100;
 
 export type Partition = TopicMetadata['partitions'][number] & {
   readonly topic: string;
@@ -171,12 +171,12 @@ export function topicFinding(
 ): Finding[] {
   const topics = [...new Set(partitions.map(({ topic }) => topic))];
   if (topics.length === 0) return [];
-  const hidden = topics.length - MOST_TOPICS;
+  const hidden = topics.length - MAX_TOPICS;
   const more = hidden > 0 ? `, and ${hidden} more, which --json names` : '';
   return [
     {
       status: 'warning',
-      text: `${consequence} ${count(topics.length, 'topic')}: ${topics.slice(0, MOST_TOPICS).join(', ')}${more}`,
+      text: `${consequence} ${count(topics.length, 'topic')}: ${topics.slice(0, MAX_TOPICS).join(', ')}${more}`,
       advice: advise(partitions[0]!),
       topics,
     },
@@ -189,6 +189,6 @@ export function needed({ minIsr, replicaNodes }: Partition): number {
 }
 
 function names(partitions: readonly Partition[]): string {
-  const some = partitions.slice(0, MOST_PARTITIONS).map(({ topic, partitionIndex }) => `${topic}-${partitionIndex}`);
-  return `${some.join(', ')}${partitions.length > MOST_PARTITIONS ? ' …' : ''}`;
+  const some = partitions.slice(0, MAX_PARTITIONS).map(({ topic, partitionIndex }) => `${topic}-${partitionIndex}`);
+  return `${some.join(', ')}${partitions.length > MAX_PARTITIONS ? ' …' : ''}`;
 }

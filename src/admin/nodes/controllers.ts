@@ -14,7 +14,7 @@ import { checkQuorum, choosesVoters, joinsByItself, membershipOf, removeVoter } 
 
 const ADD_VOTER = [addRaftVoterRequest, addRaftVoterResponse] as const;
 /** How long a list waits for the controllers. */
-const PATIENCE_MS = 5_000;
+const TIMEOUT_MS = 5_000;
 const BY_HAND = 'To choose them yourself, restart all controllers with samsa.auto.voters=false.';
 const ANY_HOST = ['', '0.0.0.0', '::'];
 
@@ -33,7 +33,7 @@ export async function listControllers(cluster: Cluster) {
   const live = new Set(brokers.flatMap(({ brokerId, isFenced }) => (isFenced ? [] : [brokerId])));
   // The answer about the quorum may not come, and would hold up all later ones.
   const apart = cluster.apart();
-  const quorum = await quorumOrReason(apart, { registered, live }, PATIENCE_MS).finally(() => apart.close());
+  const quorum = await quorumOrReason(apart, { registered, live }, TIMEOUT_MS).finally(() => apart.close());
   if (!('leaderId' in quorum)) {
     throw new KafkaError(quorum.status === 'warning' ? 'CLUSTER_AUTHORIZATION_FAILED' : 'NOT_CONTROLLER', quorum.text);
   }
@@ -100,8 +100,8 @@ export async function addController(
     const { clusterId } = await cluster.metadata([]);
     const voter = { voterId: id, voterDirectoryId: observer.directoryId, listeners };
     const body = { clusterId, timeoutMs: cluster.config.requestTimeoutMs, ...voter };
-    const answer = await (await cluster.any()).send(ADD_VOTER, body);
-    if (answer.errorCode !== ErrorCode.DUPLICATE_VOTER) throwIfFailed(answer, `the addition of voter ${id}`);
+    const response = await (await cluster.any()).send(ADD_VOTER, body);
+    if (response.errorCode !== ErrorCode.DUPLICATE_VOTER) throwIfFailed(response, `the addition of voter ${id}`);
   });
   return change;
 }

@@ -12,12 +12,12 @@ const UPDATE_FEATURES = [updateFeaturesRequest, updateFeaturesResponse] as const
 const UPGRADE_TYPES = { upgrade: 1, downgrade: 2, 'unsafe-downgrade': 3 } as const;
 
 /** Each voter tells a new active controller its directory after `controller.quorum.fetch.timeout.ms`, 2 s by default. */
-const VOTERS_PATIENCE_MS = 15_000;
+const VOTERS_TIMEOUT_MS = 15_000;
 const VOTERS_POLL_MS = 250;
 /** Until then the controller refuses `kraft.version` 1 with these words, as Kafka's does. No error code says that it passes. */
 const VOTERS_UNKNOWN = 'not all of the voters support it';
 
-export interface FeatureWish {
+export interface FeatureRequest {
   readonly direction: keyof typeof UPGRADE_TYPES;
   /** The levels of a release. Features that are already beyond them in this direction stay. */
   readonly release?: ReadonlyMap<string, number> | undefined;
@@ -29,20 +29,20 @@ export interface FeatureWish {
 /** The features that the asked broker supports, by name, with the cluster's levels. Level 0 means off. */
 export async function listFeatures(cluster: Cluster) {
   const body = { clientSoftwareName: 'samsa', clientSoftwareVersion: '1' };
-  const answer = await (await cluster.any()).send(API_VERSIONS, body);
-  throwIfFailed(answer, 'the features');
-  const finalized = new Map(answer.finalizedFeatures.map(({ name, maxVersionLevel }) => [name, maxVersionLevel]));
-  const features = answer.supportedFeatures
+  const response = await (await cluster.any()).send(API_VERSIONS, body);
+  throwIfFailed(response, 'the features');
+  const finalized = new Map(response.finalizedFeatures.map(({ name, maxVersionLevel }) => [name, maxVersionLevel]));
+  const features = response.supportedFeatures
     .map(({ name, minVersion: min, maxVersion: max }) => ({ feature: name, min, max, level: finalized.get(name) ?? 0 }))
     .sort((a, b) => (a.feature < b.feature ? -1 : 1));
-  return { features, epoch: answer.finalizedFeaturesEpoch };
+  return { features, epoch: response.finalizedFeaturesEpoch };
 }
 
 /**
  * Returns the levels that change. The controller checks them, also in a dry run, and since Kafka 4.0 takes all or none.
  * Rejects with INVALID_UPDATE_VERSION and the controller's reason. An upgrade of `kraft.version` waits a little for the voters.
  */
-export async function changeFeatures(cluster: Cluster, { direction, release, levels, dryRun }: FeatureWish) {
+export async function changeFeatures(cluster: Cluster, { direction, release, levels, dryRun }: FeatureRequest) {
   const { features } = await listFeatures(cluster);
   const levelOf = (name: string): number => features.find(({ feature }) => feature === name)?.level ?? 0;
   for (const name of levels.keys()) {
@@ -60,15 +60,15 @@ export async function changeFeatures(cluster: Cluster, { direction, release, lev
   const featureUpdates = changes.map(({ feature, to }) => ({ feature, maxVersionLevel: to, upgradeType }));
   const update = async (): Promise<void> => {
     const body = { timeoutMs: cluster.config.requestTimeoutMs, featureUpdates, validateOnly: dryRun };
-    const answer = await (await cluster.any()).send(UPDATE_FEATURES, body);
-    for (const result of [answer, ...answer.results]) throwIfFailed(result, 'the change of features');
+    const response = await (await cluster.any()).send(UPDATE_FEATURES, body);
+    for (const result of [response, ...response.results]) throwIfFailed(result, 'the change of features');
   };
   await whenVotersAreKnown(cluster, () => cluster.retrying(update));
   return changes;
 }
 
 async function whenVotersAreKnown({ ports: { clock } }: Cluster, update: () => Promise<void>): Promise<void> {
-  for (const endMs = clock.monotonic() + VOTERS_PATIENCE_MS; ; ) {
+  for (const endMs = clock.monotonic() + VOTERS_TIMEOUT_MS; ; ) {
     try {
       return await update();
     } catch (cause) {

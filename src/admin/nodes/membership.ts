@@ -89,8 +89,8 @@ async function hasAnyOn(cluster: Cluster, id: number, keys: string[]): Promise<b
 export function removeVoter(cluster: Cluster, voterId: number, voterDirectoryId: string): Promise<void> {
   return cluster.retrying(async () => {
     const { clusterId } = await cluster.metadata([]);
-    const answer = await (await cluster.any()).send(REMOVE_VOTER, { clusterId, voterId, voterDirectoryId });
-    if (answer.errorCode !== ErrorCode.VOTER_NOT_FOUND) throwIfFailed(answer, `the removal of voter ${voterId}`);
+    const response = await (await cluster.any()).send(REMOVE_VOTER, { clusterId, voterId, voterDirectoryId });
+    if (response.errorCode !== ErrorCode.VOTER_NOT_FOUND) throwIfFailed(response, `the removal of voter ${voterId}`);
   });
 }
 
@@ -100,12 +100,13 @@ export function unregister(cluster: Cluster, id: number): Promise<void> {
     const link = await cluster.any();
     // The broker's registration goes last: while it exists, a repeated command knows the node.
     if (link.versionOf(unregisterControllerRequest) !== undefined) {
-      const answer = await link.send(UNREGISTER_CONTROLLER, { controllerId: id });
+      const response = await link.send(UNREGISTER_CONTROLLER, { controllerId: id });
       const harmless: number[] = [ErrorCode.CONTROLLER_ID_NOT_REGISTERED, ErrorCode.UNSUPPORTED_VERSION];
-      if (!harmless.includes(answer.errorCode)) throwIfFailed(answer, `the removal of controller ${id}`);
+      if (!harmless.includes(response.errorCode)) throwIfFailed(response, `the removal of controller ${id}`);
     }
-    const answer = await link.send(UNREGISTER_BROKER, { brokerId: id });
-    if (answer.errorCode !== ErrorCode.BROKER_ID_NOT_REGISTERED) throwIfFailed(answer, `the removal of broker ${id}`);
+    const response = await link.send(UNREGISTER_BROKER, { brokerId: id });
+    if (response.errorCode !== ErrorCode.BROKER_ID_NOT_REGISTERED)
+      throwIfFailed(response, `the removal of broker ${id}`);
   });
 }
 

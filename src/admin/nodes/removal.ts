@@ -23,8 +23,8 @@ import {
 } from './membership.ts';
 
 const POLL_MS = 1_000;
-const STOP_PATIENCE_MS = 60_000;
-const MOST_NAMES = 10;
+const STOP_TIMEOUT_MS = 60_000;
+const MAX_NAMES = 10;
 
 /** What a removal would do. Rejects with a `KafkaError` that says why the node cannot be removed. */
 export async function planNodeRemoval(
@@ -67,7 +67,7 @@ export async function removeNode(
   }
   if (await hasReplicas(cluster, id)) await empty(cluster, id, options);
   // A node's controller stops after its broker, and would register again until then.
-  for (let ms = 0; ms < STOP_PATIENCE_MS && (await followsQuorum(cluster, id)); ms += POLL_MS) {
+  for (let ms = 0; ms < STOP_TIMEOUT_MS && (await followsQuorum(cluster, id)); ms += POLL_MS) {
     await pause(cluster, signal, POLL_MS);
   }
   await takeVote(cluster, id, options);
@@ -81,7 +81,7 @@ export async function removeNode(
 /** The first few of the names, each once. */
 export function someOf(names: readonly string[]): string {
   const all = [...new Set(names)];
-  return all.slice(0, MOST_NAMES).join(', ') + (all.length > MOST_NAMES ? ` and ${all.length - MOST_NAMES} more` : '');
+  return all.slice(0, MAX_NAMES).join(', ') + (all.length > MAX_NAMES ? ` and ${all.length - MAX_NAMES} more` : '');
 }
 
 async function checkedNode(cluster: Cluster, id: number) {

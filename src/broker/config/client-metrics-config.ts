@@ -8,8 +8,8 @@ import { parseValue, splitList } from './value.ts';
 
 const catalogue: ReadonlyMap<string, ConfigKey> = new Map(Object.entries(clientMetricsKeys));
 
-export const SHORTEST_PUSH_INTERVAL_MS = 100;
-export const LONGEST_PUSH_INTERVAL_MS = 3_600_000;
+export const MIN_PUSH_INTERVAL_MS = 100;
+export const MAX_PUSH_INTERVAL_MS = 3_600_000;
 
 /** The client attributes that a subscription can match. */
 export const CLIENT_SELECTORS = [
@@ -58,10 +58,10 @@ export function validateClientMetricsConfigs(configs: ReadonlyMap<string, string
     }
   }
   const { intervalMs } = clientMetricsSubscription(configs);
-  if (intervalMs < SHORTEST_PUSH_INTERVAL_MS || intervalMs > LONGEST_PUSH_INTERVAL_MS) {
+  if (intervalMs < MIN_PUSH_INTERVAL_MS || intervalMs > MAX_PUSH_INTERVAL_MS) {
     throw new KafkaError(
       'INVALID_REQUEST',
-      `Invalid value ${intervalMs} for interval.ms, interval must be between ${SHORTEST_PUSH_INTERVAL_MS} and ${LONGEST_PUSH_INTERVAL_MS} (1 hour)`,
+      `Invalid value ${intervalMs} for interval.ms, interval must be between ${MIN_PUSH_INTERVAL_MS} and ${MAX_PUSH_INTERVAL_MS} (1 hour)`,
     );
   }
 }

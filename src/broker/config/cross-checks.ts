@@ -5,7 +5,7 @@ import { authorizerConfig } from './security/authorizer-config.ts';
 import type { Settings } from './settings.ts';
 import { splitList } from './value.ts';
 
-const LEAST_DEDUPE_BYTES = 1024 ** 2;
+const MIN_DEDUPE_BYTES = 1024 ** 2;
 /** The only class of Apache Kafka for `replica.selector.class`. */
 const RACK_AWARE_SELECTOR = 'org.apache.kafka.common.replica.RackAwareReplicaSelector';
 
@@ -70,7 +70,7 @@ export function checkLimits(config: PlainFields, settings: Settings): void {
   if (config.logCleanerEnable && logCleanerThreads < 1) {
     throw new ConfigError('log.cleaner.threads must be at least 1; log.cleaner.enable=false turns compaction off.');
   }
-  if (config.logCleanerEnable && logCleanerDedupeBufferSize / logCleanerThreads <= LEAST_DEDUPE_BYTES) {
+  if (config.logCleanerEnable && logCleanerDedupeBufferSize / logCleanerThreads <= MIN_DEDUPE_BYTES) {
     throw new ConfigError(
       `log.cleaner.dedupe.buffer.size=${logCleanerDedupeBufferSize} must be above 1 MiB for each of log.cleaner.threads ` +
         `(${logCleanerThreads}).`,

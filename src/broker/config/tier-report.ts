@@ -1,6 +1,6 @@
 /** What a broker with remote storage tells Samsa's own clients, as JSON under a key of DescribeConfigs (ADR 0054). */
 export const TIER_REPORT = 'samsa.report.tier';
-export const MOST_FAILING_TOPICS = 20;
+export const MAX_FAILING_TOPICS = 20;
 
 export interface TierReport {
   /** The size of each topic in remote storage, of the partitions that the broker leads. Topics that do not fit are left out. */

@@ -40,7 +40,7 @@ const ACTED_ON_WHILE_RUNNING: ReadonlySet<string> = new Set([
 ]);
 
 /** The part of a wrong key that a message shows. */
-const MOST_SHOWN = 60;
+const MAX_SHOWN = 60;
 
 /** Keys that can be set for a listener, and keys that can be set for each of its mechanisms. */
 const OF_LISTENERS =
@@ -83,7 +83,7 @@ export function refuseUnknownKeys(keys: readonly string[]): void {
 export function requireKnownKey(file: string, keys: readonly string[]): void {
   const [first] = keys;
   if (first === undefined || keys.some(isKnown)) return;
-  const shown = first.length > MOST_SHOWN ? `${first.slice(0, MOST_SHOWN)}…` : first;
+  const shown = first.length > MAX_SHOWN ? `${first.slice(0, MAX_SHOWN)}…` : first;
   throw new ConfigError(
     `The configuration file ${file} has no setting of a broker. Is it another program's file? It begins with ${shown}: ${noSuchKey(first)}`,
   );

@@ -54,7 +54,7 @@ const WITHOUT_LOG_START: ReadonlySet<ErrorName> = new Set<ErrorName>([
 
 type Request = Decoded<typeof produceRequest>;
 type Topic = Request['topicData'][number];
-type PartitionAnswer = NonNullable<
+type PartitionResponse = NonNullable<
   NonNullable<Encodable<typeof produceResponse>['responses']>[number]['partitionResponses']
 >[number] & { readonly errorCode: number };
 
@@ -63,7 +63,7 @@ export const produce = handler({
   response: { ...produceResponse, versions: '0-13' },
   access: 'byHandler',
   releasesFrame: true,
-  pieces: [{ entries: ['topicData', 'partitionData'], answers: ['responses', 'partitionResponses'] }],
+  pieces: [{ entries: ['topicData', 'partitionData'], responses: ['responses', 'partitionResponses'] }],
 
   handle(request, context, broker) {
     context.quota?.produced();
@@ -99,7 +99,7 @@ class RunningProduce extends SyncPromise<Encodable<typeof produceResponse> | nul
   readonly context: RequestContext;
   readonly broker: BrokerContext;
   readonly #appends: PartitionProduce[] = [];
-  #unanswered = 0;
+  #pending = 0;
   #hasFailures = false;
   /** Set as soon as an append waits for followers. */
   #stopWaiting: (() => void) | undefined;
@@ -122,11 +122,11 @@ class RunningProduce extends SyncPromise<Encodable<typeof produceResponse> | nul
       for (const { index } of topic.partitionData) this.#appends.push(new PartitionProduce(this, topic, index));
     }
     let next = 0;
-    this.#unanswered = this.#appends.length + 1;
+    this.#pending = this.#appends.length + 1;
     for (const { partitionData } of this.request.topicData) {
       for (const { records } of partitionData) this.#appends[next++]!.start(records);
     }
-    this.answered();
+    this.responded();
     return this;
   }
 
@@ -148,8 +148,8 @@ class RunningProduce extends SyncPromise<Encodable<typeof produceResponse> | nul
   }
 
   /** An append has finished. */
-  answered(): void {
-    if (--this.#unanswered > 0) return;
+  responded(): void {
+    if (--this.#pending > 0) return;
     this.#stopWaiting?.();
     const failures = this.#hasFailures ? this.#failures() : [];
     if (this.request.acks !== 0) {
@@ -165,20 +165,20 @@ class RunningProduce extends SyncPromise<Encodable<typeof produceResponse> | nul
   /** An append has failed. */
   failed(): void {
     this.#hasFailures = true;
-    this.answered();
+    this.responded();
   }
 
-  #failures(): PartitionAnswer[] {
-    return this.#appends.map(({ answer }) => answer!).filter(({ errorCode }) => errorCode !== ErrorCode.NONE);
+  #failures(): PartitionResponse[] {
+    return this.#appends.map(({ response }) => response!).filter(({ errorCode }) => errorCode !== ErrorCode.NONE);
   }
 
-  #response(failures: readonly PartitionAnswer[]): Encodable<typeof produceResponse> {
+  #response(failures: readonly PartitionResponse[]): Encodable<typeof produceResponse> {
     const nodeEndpoints = failures.length > 0 ? nodeEndpointsOf(failures, this.context, this.broker) : [];
     let next = 0;
     const responses = this.request.topicData.map(({ name, topicId, partitionData }) => ({
       name,
       topicId,
-      partitionResponses: partitionData.map(() => this.#appends[next++]!.answer!),
+      partitionResponses: partitionData.map(() => this.#appends[next++]!.response!),
     }));
     return { responses, nodeEndpoints };
   }
@@ -186,7 +186,7 @@ class RunningProduce extends SyncPromise<Encodable<typeof produceResponse> | nul
 
 /** The part of a request for one partition. */
 class PartitionProduce implements AppendListener, UncommittedAppend {
-  answer: PartitionAnswer | undefined;
+  response: PartitionResponse | undefined;
   readonly #produce: RunningProduce;
   readonly #topic: Topic;
   readonly #index: number;
@@ -259,7 +259,7 @@ class PartitionProduce implements AppendListener, UncommittedAppend {
       return;
     }
     this.#leader.whenCommitted(this);
-    if (this.answer === undefined) this.#produce.awaitFollowers(this);
+    if (this.response === undefined) this.#produce.awaitFollowers(this);
   }
 
   get endOffset(): number {
@@ -268,13 +268,13 @@ class PartitionProduce implements AppendListener, UncommittedAppend {
 
   committed(): void {
     const { baseOffset, logAppendTimeMs, logStartOffset } = this.#appended!;
-    this.answer = { index: this.#index, errorCode: ErrorCode.NONE, baseOffset, logAppendTimeMs, logStartOffset };
-    this.#produce.answered();
+    this.response = { index: this.#index, errorCode: ErrorCode.NONE, baseOffset, logAppendTimeMs, logStartOffset };
+    this.#produce.responded();
   }
 
   /** Does nothing unless the append waits for followers. */
   giveUp(error: KafkaError): void {
-    if (this.#appended === undefined || this.answer !== undefined) return;
+    if (this.#appended === undefined || this.response !== undefined) return;
     this.#leader?.forget(this);
     this.refused(error);
   }
@@ -291,7 +291,7 @@ class PartitionProduce implements AppendListener, UncommittedAppend {
     const isHintServed = context.apiVersion >= FIRST_VERSION_WITH_LEADER_HINTS;
     const place = { topic: this.#topicName(), partition: this.#index };
     const hint = isHintServed ? leaderHint(error, place, broker) : {};
-    this.answer = { ...failure(this.#index, error), logStartOffset, ...this.#place(), ...hint };
+    this.response = { ...failure(this.#index, error), logStartOffset, ...this.#place(), ...hint };
     this.#produce.failed();
   }
 
@@ -330,7 +330,7 @@ function checkBatch(records: Buffer, apiVersion: number): void {
   }
 }
 
-function failure(index: number, error: KafkaError): PartitionAnswer {
+function failure(index: number, error: KafkaError): PartitionResponse {
   return {
     index,
     errorCode: error.errorCode,

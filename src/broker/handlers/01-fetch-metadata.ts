@@ -22,7 +22,7 @@ export const fetchMetadata = handler({
     const asked = metadataPartition(request.topics);
     const replicaId = apiVersion < REPLICA_STATE_VERSION ? request.replicaId : request.replicaState.replicaId;
     const known = apiVersion < HIGH_WATERMARK_VERSION ? undefined : Number(asked.highWatermark);
-    const answer = await broker.quorum.fetch({
+    const response = await broker.quorum.fetch({
       clusterId: request.clusterId,
       replica: { id: replicaId, directoryId: asked.replicaDirectoryId },
       currentLeaderEpoch: asked.currentLeaderEpoch,
@@ -32,7 +32,7 @@ export const fetchMetadata = handler({
       maxBytes: Math.min(request.maxBytes, asked.partitionMaxBytes),
       highWatermark: known,
     });
-    const { error, leaderId, leaderEpoch, divergingEpoch, snapshotId } = answer;
+    const { error, leaderId, leaderEpoch, divergingEpoch, snapshotId } = response;
     const ofReplicas =
       apiVersion < DIVERGING_EPOCH_VERSION
         ? {}
@@ -44,16 +44,16 @@ export const fetchMetadata = handler({
     const partition = {
       partitionIndex: 0,
       errorCode: ErrorCode[error],
-      highWatermark: answer.highWatermark,
-      logStartOffset: answer.logStartOffset,
+      highWatermark: response.highWatermark,
+      logStartOffset: response.logStartOffset,
       abortedTransactions: null,
-      records: answer.records,
+      records: response.records,
       ...ofReplicas,
     };
     return {
       errorCode: ErrorCode.NONE,
       responses: [{ topic: METADATA_TOPIC, topicId: METADATA_TOPIC_ID, partitions: [partition] }],
-      ...(apiVersion < NODE_ENDPOINTS_VERSION ? {} : { nodeEndpoints: nodeEndpoints(answer, listenerName) }),
+      ...(apiVersion < NODE_ENDPOINTS_VERSION ? {} : { nodeEndpoints: nodeEndpoints(response, listenerName) }),
     };
   },
 

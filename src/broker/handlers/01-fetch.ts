@@ -29,8 +29,8 @@ const PARTITION_BYTES = 60;
 const EMPTY = Buffer.alloc(0);
 
 type Request = Decoded<typeof fetchRequest>;
-type Answer = Encodable<typeof fetchResponse>;
-type PartitionAnswer = NonNullable<NonNullable<Answer['responses']>[number]['partitions']>[number];
+type HandlerResponse = Encodable<typeof fetchResponse>;
+type PartitionResponse = NonNullable<NonNullable<HandlerResponse['responses']>[number]['partitions']>[number];
 
 export const fetch = handler({
   request: fetchRequest,
@@ -40,7 +40,7 @@ export const fetch = handler({
   pieces: [
     {
       entries: ['topics', 'partitions'],
-      answers: ['responses', 'partitions'],
+      responses: ['responses', 'partitions'],
       // No broker has so many partitions. The answer comes at once, and there is no session.
       fromElements: 20_000,
       prepare: (request, share) => ({
@@ -77,14 +77,14 @@ export const fetch = handler({
       find: (wanted: FetchPartition) => partitionOf(wanted, replicaId, context, broker),
     };
     const reads = new Fetch(session.partitions, options, context, broker).start();
-    const answer = (found: FetchReads): Answer | null => {
+    const response = (found: FetchReads): HandlerResponse | null => {
       if (found === null) return null;
       const isThrottled = quota !== null && !quota.mayFetch(bytesOf(found));
-      return isThrottled ? { sessionId: session.sessionId } : answerOf(found, request, session, context, broker);
+      return isThrottled ? { sessionId: session.sessionId } : responseOf(found, request, session, context, broker);
     };
-    if (!(reads instanceof Fetch)) return answer(reads);
+    if (!(reads instanceof Fetch)) return response(reads);
     session.waits(() => reads.endWait());
-    return reads.then(answer);
+    return reads.then(response);
   },
 
   failed(_request, error) {
@@ -173,17 +173,17 @@ function partitionOf(
   return partition;
 }
 
-function answerOf(
+function responseOf(
   found: readonly PartitionRead[],
   request: Request,
   session: FetchContext,
   context: RequestContext,
   broker: BrokerContext,
-): Answer {
+): HandlerResponse {
   const reads = context.apiVersion < FIRST_ZSTD_VERSION ? found.map(withoutZstd) : found;
   const { errorCode, sessionId, send } = session.settle(reads);
-  const responses: { topic: string; topicId: string; partitions: PartitionAnswer[] }[] = [];
-  const hints: PartitionAnswer[] = [];
+  const responses: { topic: string; topicId: string; partitions: PartitionResponse[] }[] = [];
+  const hints: PartitionResponse[] = [];
   const noneAborted = isolationOf(request) === 'lastStable' ? [] : null;
   session.partitions.forEach((wanted, i) => {
     const read = reads[i]!;
@@ -201,24 +201,24 @@ function answerOf(
     }
     if (!send[i]) return;
     const { topicId, partition } = wanted;
-    const answer =
+    const response =
       read.error === undefined
-        ? recordsAnswer(partition, read, noneAborted)
-        : errorAnswer(wanted, read.error, read.partition, context, broker);
-    if (answer.currentLeader !== undefined) hints.push(answer);
+        ? recordsResponse(partition, read, noneAborted)
+        : errorResponse(wanted, read.error, read.partition, context, broker);
+    if (response.currentLeader !== undefined) hints.push(response);
     const last = responses.at(-1);
     const topic = wanted.topic ?? '';
-    if (last !== undefined && last.topic === topic && last.topicId === topicId) last.partitions.push(answer);
-    else responses.push({ topic, topicId, partitions: [answer] });
+    if (last !== undefined && last.topic === topic && last.topicId === topicId) last.partitions.push(response);
+    else responses.push({ topic, topicId, partitions: [response] });
   });
   const nodeEndpoints = hints.length > 0 ? nodeEndpointsOf(hints, context, broker) : [];
   return { errorCode, sessionId, responses, nodeEndpoints };
 }
 
-function recordsAnswer(partitionIndex: number, read: PartitionRead, noneAborted: never[] | null): PartitionAnswer {
+function recordsResponse(partitionIndex: number, read: PartitionRead, noneAborted: never[] | null): PartitionResponse {
   const { highWatermark, lastStableOffset, logStartOffset, divergingEpoch, preferredReadReplica } = read;
   const { records, region, abortedTransactions } = read.data;
-  const answer: PartitionAnswer = {
+  const response: PartitionResponse = {
     partitionIndex,
     highWatermark,
     lastStableOffset,
@@ -226,17 +226,17 @@ function recordsAnswer(partitionIndex: number, read: PartitionRead, noneAborted:
     abortedTransactions: abortedTransactions ?? noneAborted,
     records: region === undefined ? records : [region],
   };
-  if (preferredReadReplica !== undefined) return { ...answer, preferredReadReplica };
-  return divergingEpoch === undefined ? answer : { ...answer, divergingEpoch };
+  if (preferredReadReplica !== undefined) return { ...response, preferredReadReplica };
+  return divergingEpoch === undefined ? response : { ...response, divergingEpoch };
 }
 
-function errorAnswer(
+function errorResponse(
   wanted: FetchPartition,
   error: KafkaError,
   partition: Partition | undefined,
   { apiVersion }: RequestContext,
   broker: BrokerContext,
-): PartitionAnswer {
+): PartitionResponse {
   if (error.error === 'UNKNOWN_SERVER_ERROR')
     broker.logger.error({ err: error.cause ?? error, ...wanted }, 'fetch failed');
   return {

@@ -25,7 +25,7 @@ const FIRST_VERSION: ReadonlyMap<number, number> = new Map([
   [EARLIEST_PENDING_UPLOAD, 11],
 ]);
 
-type PartitionAnswer = NonNullable<
+type PartitionResponse = NonNullable<
   NonNullable<Encodable<typeof listOffsetsResponse>['topics']>[number]['partitions']
 >[number];
 
@@ -35,7 +35,7 @@ export const listOffsets = handler({
   request: listOffsetsRequest,
   response: listOffsetsResponse,
   access: 'byHandler',
-  pieces: [{ entries: ['topics', 'partitions'], answers: ['topics', 'partitions'] }],
+  pieces: [{ entries: ['topics', 'partitions'], responses: ['topics', 'partitions'] }],
 
   async handle(request, context, broker) {
     const isolation = isolationOf(request);
@@ -54,7 +54,7 @@ export const listOffsets = handler({
         name,
         partitions: await Promise.all(
           onePerPartition(partitions).map(
-            async ({ partitionIndex, currentLeaderEpoch, timestamp }): Promise<PartitionAnswer> => {
+            async ({ partitionIndex, currentLeaderEpoch, timestamp }): Promise<PartitionResponse> => {
               try {
                 if (duplicates.has(`${name}-${partitionIndex}`)) {
                   throw new KafkaError('INVALID_REQUEST', `the request contains ${name}-${partitionIndex} twice`);

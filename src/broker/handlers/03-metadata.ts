@@ -13,11 +13,11 @@ import type { BrokerContext } from './context.ts';
 import { handler } from './handler.ts';
 import type { RequestContext } from './request-context.ts';
 
-type TopicAnswer = NonNullable<Encodable<typeof metadataResponse>['topics']>[number];
+type TopicResponse = NonNullable<Encodable<typeof metadataResponse>['topics']>[number];
 type Wanted = NonNullable<Decoded<typeof metadataRequest>['topics']>[number];
 
 /** Thousands of clients may ask for thousands of topics at the same time. Their answers share the descriptions. */
-const descriptions = new WeakMap<MetadataImage, Map<TopicImage, TopicAnswer>>();
+const descriptions = new WeakMap<MetadataImage, Map<TopicImage, TopicResponse>>();
 
 export const metadata = handler({
   request: metadataRequest,
@@ -26,7 +26,7 @@ export const metadata = handler({
   pieces: [
     {
       entries: ['topics'],
-      answers: ['topics'],
+      responses: ['topics'],
       // No client uses thousands of new topics at once.
       prepare: (request) => ({ ...request, allowAutoTopicCreation: false }),
     },
@@ -40,7 +40,7 @@ export const metadata = handler({
     }
     // The answer may have to wait behind a produce or fetch request. Clients ask when a leader has changed, and must not
     // get the state of before.
-    if (!(await context.answerTurn())) return null;
+    if (!(await context.responseTurn())) return null;
     const found =
       wanted === null
         ? await allTopics(context, broker)
@@ -63,9 +63,9 @@ export const metadata = handler({
   },
 });
 
-async function allTopics(context: RequestContext, broker: BrokerContext): Promise<TopicAnswer[]> {
+async function allTopics(context: RequestContext, broker: BrokerContext): Promise<TopicResponse[]> {
   const slices = broker.scheduler.slices().begin();
-  const visible: TopicAnswer[] = [];
+  const visible: TopicResponse[] = [];
   for (const topic of broker.image().topicsByName.values()) {
     if (slices.isOver) await slices.pause();
     if (mayDoToTopic(broker, context, AclOperation.DESCRIBE, topic.name)) visible.push(describe(topic, broker));
@@ -78,7 +78,7 @@ async function topicsWanted(
   allowAutoTopicCreation: boolean,
   context: RequestContext,
   broker: BrokerContext,
-): Promise<TopicAnswer[]> {
+): Promise<TopicResponse[]> {
   const mayDescribe = (name: string): boolean => mayDoToTopic(broker, context, AclOperation.DESCRIBE, name);
   const missing = topics.filter(
     ({ name, topicId }) =>
@@ -100,15 +100,15 @@ async function topicsWanted(
       if (result.error !== null) refused.set(result.name, result.error);
     }
   }
-  return topics.map((wanted) => answer(wanted, refused, mayDescribe, broker));
+  return topics.map((wanted) => response(wanted, refused, mayDescribe, broker));
 }
 
-function answer(
+function response(
   { name, topicId }: Wanted,
   refused: ReadonlyMap<string, KafkaError>,
   mayDescribe: (name: string) => boolean,
   broker: BrokerContext,
-): TopicAnswer {
+): TopicResponse {
   const image = broker.image();
   if (topicId !== ZERO_UUID) {
     const topic = image.topicsById.get(topicId);
@@ -125,7 +125,7 @@ function answer(
   return failure(name, topicId, error);
 }
 
-function withOperations(topic: TopicAnswer, context: RequestContext, broker: BrokerContext): TopicAnswer {
+function withOperations(topic: TopicResponse, context: RequestContext, broker: BrokerContext): TopicResponse {
   const { name, errorCode } = topic;
   if (typeof name !== 'string' || errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED) return topic;
   return { ...topic, topicAuthorizedOperations: topicOperations(broker, context, name) };
@@ -135,7 +135,7 @@ function missingError(name: string, broker: BrokerContext): number {
   return broker.topics.isValidName(name) ? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION : ErrorCode.INVALID_TOPIC_EXCEPTION;
 }
 
-function failure(name: string | null, topicId: string, errorCode: number): TopicAnswer {
+function failure(name: string | null, topicId: string, errorCode: number): TopicResponse {
   return {
     name: name ?? (topicId === ZERO_UUID ? '' : null),
     topicId,
@@ -144,16 +144,16 @@ function failure(name: string | null, topicId: string, errorCode: number): Topic
   };
 }
 
-function describe(topic: TopicImage, broker: BrokerContext): TopicAnswer {
+function describe(topic: TopicImage, broker: BrokerContext): TopicResponse {
   const image = broker.image();
-  const known = descriptions.get(image) ?? new Map<TopicImage, TopicAnswer>();
+  const known = descriptions.get(image) ?? new Map<TopicImage, TopicResponse>();
   descriptions.set(image, known);
   const description = known.get(topic) ?? describeIn(image, topic);
   known.set(topic, description);
   return description;
 }
 
-function describeIn(image: MetadataImage, topic: TopicImage): TopicAnswer {
+function describeIn(image: MetadataImage, topic: TopicImage): TopicResponse {
   return {
     name: topic.name,
     topicId: topic.id,

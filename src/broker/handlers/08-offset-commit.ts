@@ -5,7 +5,7 @@ import { offsetCommitRequest, offsetCommitResponse } from '../../../protocol/sch
 import type { CommitRequest } from '../coordinator/group/requests.ts';
 import { handler } from './handler.ts';
 import { poolClientOf } from './request-context.ts';
-import { answerCommits } from './shared/commit-responses.ts';
+import { respondToCommits } from './shared/commit-responses.ts';
 
 const FIRST_VERSION_WITH_TOPIC_IDS = 10;
 /** Older clients do not know GROUP_ID_NOT_FOUND, nor consumer groups. */
@@ -16,7 +16,7 @@ export const offsetCommit = handler({
   request: offsetCommitRequest,
   response: offsetCommitResponse,
   access: { group: 'READ' },
-  pieces: [{ entries: ['topics', 'partitions'], answers: ['topics', 'partitions'] }],
+  pieces: [{ entries: ['topics', 'partitions'], responses: ['topics', 'partitions'] }],
 
   async handle(request, context, broker) {
     const { groupId, memberId, groupInstanceId, generationIdOrMemberEpoch: generationId, retentionTimeMs } = request;
@@ -34,7 +34,7 @@ export const offsetCommit = handler({
         },
         poolClientOf(context),
       );
-    const topics = await answerCommits(request.topics, byId, context, broker, commit, errorFor);
+    const topics = await respondToCommits(request.topics, byId, context, broker, commit, errorFor);
     return { topics };
   },
 

@@ -27,7 +27,7 @@ export const offsetFetch = handler({
   request: offsetFetchRequest,
   response: offsetFetchResponse,
   access: 'byHandler',
-  pieces: [{ entries: ['groups', 'topics', 'partitionIndexes'], answers: ['groups', 'topics', 'partitions'] }],
+  pieces: [{ entries: ['groups', 'topics', 'partitionIndexes'], responses: ['groups', 'topics', 'partitions'] }],
 
   async handle(request, context, broker) {
     const { requireStable } = request;
@@ -58,7 +58,7 @@ export const offsetFetch = handler({
 function failedTopics({ topics }: Decoded<typeof offsetFetchRequest>, errorCode: number) {
   return (topics ?? []).map(({ name, partitionIndexes }) => ({
     name,
-    partitions: partitionIndexes.map((index) => ({ ...answerFor(index), errorCode })),
+    partitions: partitionIndexes.map((index) => ({ ...responseFor(index), errorCode })),
   }));
 }
 
@@ -76,10 +76,10 @@ async function fetchGroup(group: WantedGroup, requireStable: boolean, context: R
   const mayDescribe = (topic: string): boolean => mayDoToTopic(broker, context, AclOperation.DESCRIBE, topic);
   if (wanted === null) {
     const offsets = await fetchOffsets(group, null, requireStable, broker);
-    const byTopic = new Map<string, ReturnType<typeof answerFor>[]>();
+    const byTopic = new Map<string, ReturnType<typeof responseFor>[]>();
     for (const found of offsets) {
       const partitions = byTopic.get(found.topic) ?? [];
-      partitions.push(answerFor(found.partition, found));
+      partitions.push(responseFor(found.partition, found));
       byTopic.set(found.topic, partitions);
     }
     return (
@@ -106,7 +106,9 @@ async function fetchGroup(group: WantedGroup, requireStable: boolean, context: R
     name,
     topicId,
     partitions: partitionIndexes.map((index) =>
-      error === null ? answerFor(index, offsets.next().value) : { ...answerFor(index), errorCode: ErrorCode[error] },
+      error === null
+        ? responseFor(index, offsets.next().value)
+        : { ...responseFor(index), errorCode: ErrorCode[error] },
     ),
   }));
 }
@@ -138,7 +140,7 @@ async function fetchOffsets(
   }
 }
 
-function answerFor(partitionIndex: number, found?: FetchedOffset) {
+function responseFor(partitionIndex: number, found?: FetchedOffset) {
   return {
     partitionIndex,
     committedOffset: found?.offset ?? -1,

@@ -25,13 +25,13 @@ export const findCoordinator = handler({
   request: findCoordinatorRequest,
   response: findCoordinatorResponse,
   access: 'byHandler',
-  pieces: [{ entries: ['coordinatorKeys'], answers: ['coordinators'] }],
+  pieces: [{ entries: ['coordinatorKeys'], responses: ['coordinators'] }],
 
   async handle(request, context, broker) {
     const isOfNodes = request.keyType === KeyType.SHARE && context.apiVersion >= FIRST_SHARE_VERSION;
     if (isOfNodes && !mayActAsNode(broker, context)) throw clusterForbidden();
     // As for Metadata: the answer must not be older than the end of earlier requests.
-    if (!(await context.answerTurn())) return null;
+    if (!(await context.responseTurn())) return null;
     if (context.apiVersion < FIRST_BATCHED_VERSION) {
       // Kafka uses this text for success in versions with a single key.
       return { errorMessage: 'NONE', ...(await find(request.keyType, request.key, context, broker)) };

@@ -10,7 +10,7 @@ export const leaveGroup = handler({
   request: leaveGroupRequest,
   response: leaveGroupResponse,
   access: { group: 'READ' },
-  pieces: [{ entries: ['members'], answers: ['members'] }],
+  pieces: [{ entries: ['members'], responses: ['members'] }],
 
   async handle({ groupId, memberId, members }, { apiVersion }, broker) {
     if (apiVersion < FIRST_VERSION_WITH_MEMBERS) {

@@ -16,7 +16,7 @@ export const describeGroups = handler({
   request: describeGroupsRequest,
   response: describeGroupsResponse,
   access: 'byHandler',
-  pieces: [{ entries: ['groups'], answers: ['groups'] }],
+  pieces: [{ entries: ['groups'], responses: ['groups'] }],
 
   async handle(request, context, broker) {
     const mayDescribe = (group: string): boolean => mayDoToGroup(broker, context, AclOperation.DESCRIBE, group);

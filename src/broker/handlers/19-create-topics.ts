@@ -18,7 +18,7 @@ export const createTopics = handler({
   access: 'byHandler',
   isAdministrative: true,
   forwarding: 'always',
-  pieces: [{ entries: ['topics'], answers: ['topics'] }],
+  pieces: [{ entries: ['topics'], responses: ['topics'] }],
 
   async handle(request, context, broker) {
     const { apiVersion } = context;

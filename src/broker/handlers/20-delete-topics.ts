@@ -54,7 +54,7 @@ function withVisibleName(reference: Reference, context: RequestContext, broker: 
     : reference;
 }
 
-function answered({ name, topicId }: Reference, error: KafkaError | null) {
+function responded({ name, topicId }: Reference, error: KafkaError | null) {
   return { name, topicId, errorCode: error?.errorCode ?? ErrorCode.NONE, errorMessage: error?.message ?? null };
 }
 
@@ -64,7 +64,7 @@ export const deleteTopics = handler({
   access: 'byHandler',
   isAdministrative: true,
   forwarding: 'always',
-  pieces: [{ entries: ['topics'], answers: ['responses'] }],
+  pieces: [{ entries: ['topics'], responses: ['responses'] }],
 
   async handle(request, context, broker) {
     const { apiVersion } = context;
@@ -76,7 +76,7 @@ export const deleteTopics = handler({
     const wanted = references(request, apiVersion);
     const mayDeleteAll = mayDoToCluster(broker, context, AclOperation.DELETE);
     /** By name or id, so that each topic is answered once. */
-    const refused = new Map<string, ReturnType<typeof answered>>();
+    const refused = new Map<string, ReturnType<typeof responded>>();
     const allowed: Reference[] = [];
     for (const reference of wanted) {
       const error = refusal(reference, context, broker, mayDeleteAll);
@@ -84,13 +84,13 @@ export const deleteTopics = handler({
       else
         refused.set(
           `${reference.topicId} ${reference.name}`,
-          answered(withVisibleName(reference, context, broker), error),
+          responded(withVisibleName(reference, context, broker), error),
         );
     }
     const topics = allowed.map(({ name, topicId }) => (name === null ? { topicId } : { name }));
     const admit = (partitions: number) => context.quota?.mutate(partitions, context.apiVersion >= FIRST_STRICT_VERSION);
     const deleted = await broker.controller.write((state) => decide(state, topics, admit));
-    return { responses: [...refused.values(), ...deleted.map((topic) => answered(topic, topic.error))] };
+    return { responses: [...refused.values(), ...deleted.map((topic) => responded(topic, topic.error))] };
   },
 
   failed(request, error, { apiVersion }) {
@@ -98,6 +98,6 @@ export const deleteTopics = handler({
     const distinct = new Map(
       references(request, apiVersion).map((topic) => [textKey(topic.name ?? topic.topicId), topic]),
     );
-    return { responses: Array.from(distinct.values(), (topic) => answered(topic, error)) };
+    return { responses: Array.from(distinct.values(), (topic) => responded(topic, error)) };
   },
 });

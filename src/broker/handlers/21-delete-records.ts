@@ -15,7 +15,7 @@ export const deleteRecords = handler({
   response: deleteRecordsResponse,
   access: 'byHandler',
   isAdministrative: true,
-  pieces: [{ entries: ['topics', 'partitions'], answers: ['topics', 'partitions'] }],
+  pieces: [{ entries: ['topics', 'partitions'], responses: ['topics', 'partitions'] }],
 
   async handle(request, context, broker) {
     const topics = request.topics.map(({ name, partitions }) => ({

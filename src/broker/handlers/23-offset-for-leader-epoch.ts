@@ -14,7 +14,7 @@ export const offsetForLeaderEpoch = handler({
   request: offsetForLeaderEpochRequest,
   response: offsetForLeaderEpochResponse,
   access: 'byHandler',
-  pieces: [{ entries: ['topics', 'partitions'], answers: ['topics', 'partitions'] }],
+  pieces: [{ entries: ['topics', 'partitions'], responses: ['topics', 'partitions'] }],
 
   handle(request, context, broker) {
     const isBroker = mayDoToCluster(broker, context, AclOperation.CLUSTER_ACTION);

@@ -27,7 +27,7 @@ export const addPartitionsToTxn = handler({
   response: addPartitionsToTxnResponse,
   access: 'byHandler',
   // The partitions of one transaction are added all or none, so they stay together.
-  pieces: [{ entries: ['transactions'], answers: ['resultsByTransaction'] }],
+  pieces: [{ entries: ['transactions'], responses: ['resultsByTransaction'] }],
 
   async handle(request, context, broker) {
     if (context.apiVersion < FIRST_VERSION_OF_BROKERS) {
@@ -40,13 +40,13 @@ export const addPartitionsToTxn = handler({
         verifyOnly: false,
         topics: request.v3AndBelowTopics,
       };
-      return { resultsByTopicV3AndBelow: await answer(transaction, context, broker) };
+      return { resultsByTopicV3AndBelow: await response(transaction, context, broker) };
     }
     if (!mayActAsNode(broker, context)) throw clusterForbidden();
     const resultsByTransaction = await Promise.all(
       request.transactions.map(async (transaction) => ({
         transactionalId: transaction.transactionalId,
-        topicResults: await answer(transaction, context, broker),
+        topicResults: await response(transaction, context, broker),
       })),
     );
     return { resultsByTransaction };
@@ -61,7 +61,7 @@ export const addPartitionsToTxn = handler({
 type Transaction = Decoded<typeof addPartitionsToTxnRequest>['transactions'][number];
 
 /** If one partition is refused, none is added. */
-async function answer(
+async function response(
   { topics, verifyOnly, ...producer }: Transaction,
   context: RequestContext,
   broker: BrokerContext,

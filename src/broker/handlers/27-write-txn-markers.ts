@@ -24,7 +24,7 @@ export const writeTxnMarkers = handler({
   pieces: [
     {
       entries: ['markers', 'topics', 'partitionIndexes'],
-      answers: ['markers', 'topics', 'partitions'],
+      responses: ['markers', 'topics', 'partitions'],
       fromElements: 10_000,
     },
   ],
@@ -33,7 +33,7 @@ export const writeTxnMarkers = handler({
     const isAllowed = mayDoToCluster(broker, context, AclOperation.ALTER) || mayActAsNode(broker, context);
     if (!isAllowed) throw clusterForbidden();
     context.quota?.exempt();
-    return answer(markers, (marker, partition) => write(marker, partition, broker));
+    return response(markers, (marker, partition) => write(marker, partition, broker));
   },
 
   failed: ({ markers }, { errorCode }) => ({
@@ -48,7 +48,7 @@ export const writeTxnMarkers = handler({
 });
 
 /** Writes all markers at the same time. */
-async function answer(
+async function response(
   markers: readonly Marker[],
   writeMarker: (marker: Marker, partition: TopicPartition) => Promise<void>,
 ) {

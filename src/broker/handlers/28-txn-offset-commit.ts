@@ -10,7 +10,7 @@ import { AclOperation } from '../metadata/image/acls.ts';
 import { checkTransactionalIdAccess, groupForbidden, mayDoToGroup } from './access/access.ts';
 import { handler } from './handler.ts';
 import { poolClientOf } from './request-context.ts';
-import { answerCommits } from './shared/commit-responses.ts';
+import { respondToCommits } from './shared/commit-responses.ts';
 
 const FIRST_VERSION_WITH_TOPIC_IDS = 6;
 const FIRST_VERSION_THAT_ADDS_PARTITIONS = 5;
@@ -46,7 +46,7 @@ export const txnOffsetCommit = handler({
         poolClientOf(context),
       );
     const byId = context.apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS;
-    const topics = await answerCommits(request.topics, byId, context, broker, commit, errorFor);
+    const topics = await respondToCommits(request.topics, byId, context, broker, commit, errorFor);
     return { topics };
   },
 

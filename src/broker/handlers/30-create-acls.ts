@@ -11,7 +11,7 @@ export const createAcls = handler({
   access: { cluster: 'ALTER' },
   isAdministrative: true,
   forwarding: 'always',
-  pieces: [{ entries: ['creations'], answers: ['results'] }],
+  pieces: [{ entries: ['creations'], responses: ['results'] }],
 
   async handle({ creations }, _context, broker) {
     checkSecurity(broker, '.');

@@ -11,7 +11,7 @@ export const deleteAcls = handler({
   access: { cluster: 'ALTER' },
   isAdministrative: true,
   forwarding: 'always',
-  pieces: [{ entries: ['filters'], answers: ['filterResults'] }],
+  pieces: [{ entries: ['filters'], responses: ['filterResults'] }],
 
   async handle({ filters }, _context, broker) {
     checkSecurity(broker, '.');

@@ -28,7 +28,7 @@ export const describeConfigs = handler({
       return reports.length === 0 ? configs : [...configs, ...reports];
     };
     // A request of 40 KB can have an answer of 200 MB, and a client can send many at once.
-    if (!(await context.answerTurn())) return null;
+    if (!(await context.responseTurn())) return null;
     const results = await describeResources(request, describe, broker.scheduler.slices().begin());
     return { results };
   },

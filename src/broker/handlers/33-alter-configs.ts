@@ -11,7 +11,7 @@ export const alterConfigs = handler({
   access: 'byHandler',
   isAdministrative: true,
   forwarding: 'byHandler',
-  pieces: [{ entries: ['resources'], answers: ['responses'] }],
+  pieces: [{ entries: ['resources'], responses: ['responses'] }],
 
   async handle({ resources, validateOnly }, context, broker) {
     const responses = await alterResources(resources, context, broker, {

@@ -13,7 +13,7 @@ export const alterReplicaLogDirs = handler({
   response: alterReplicaLogDirsResponse,
   access: { cluster: 'ALTER' },
   isAdministrative: true,
-  pieces: [{ entries: ['dirs', 'topics', 'partitions'], answers: ['results'] }],
+  pieces: [{ entries: ['dirs', 'topics', 'partitions'], responses: ['results'] }],
 
   async handle(request, _context, broker) {
     const moves = new Map<string, Map<number, string>>();

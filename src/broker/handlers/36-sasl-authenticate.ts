@@ -10,8 +10,8 @@ export const saslAuthenticate = handler({
   forwarding: 'never',
 
   handle({ authBytes }, { apiVersion, session: { sasl } }) {
-    const answer = sasl?.authenticate(authBytes, apiVersion) ?? null;
-    if (answer !== null) return answer;
+    const response = sasl?.authenticate(authBytes, apiVersion) ?? null;
+    if (response !== null) return response;
     throw new KafkaError('ILLEGAL_SASL_STATE', 'SaslAuthenticate request received after successful authentication');
   },
 

@@ -15,7 +15,7 @@ export const createPartitions = handler({
   access: 'byHandler',
   isAdministrative: true,
   forwarding: 'always',
-  pieces: [{ entries: ['topics'], answers: ['results'] }],
+  pieces: [{ entries: ['topics'], responses: ['results'] }],
 
   async handle({ topics, validateOnly }, context, broker) {
     const mayAlter = (name: string): boolean => mayDoToTopic(broker, context, AclOperation.ALTER, name);

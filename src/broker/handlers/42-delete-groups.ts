@@ -10,7 +10,7 @@ export const deleteGroups = handler({
   response: deleteGroupsResponse,
   access: 'byHandler',
   isAdministrative: true,
-  pieces: [{ entries: ['groupsNames'], answers: ['results'] }],
+  pieces: [{ entries: ['groupsNames'], responses: ['results'] }],
 
   async handle({ groupsNames }, context, broker) {
     const results = [...new Set(groupsNames)].map(async (groupId) => {

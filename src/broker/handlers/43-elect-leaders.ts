@@ -13,7 +13,7 @@ export const electLeaders = handler({
   pieces: [
     {
       entries: ['topicPartitions', 'partitions'],
-      answers: ['replicaElectionResults', 'partitionResult'],
+      responses: ['replicaElectionResults', 'partitionResult'],
     },
   ],
 

@@ -16,7 +16,7 @@ export const incrementalAlterConfigs = handler({
   access: 'byHandler',
   isAdministrative: true,
   forwarding: 'byHandler',
-  pieces: [{ entries: ['resources'], answers: ['responses'] }],
+  pieces: [{ entries: ['resources'], responses: ['responses'] }],
 
   async handle({ resources, validateOnly }, context, broker) {
     const responses = await alterResources(resources, context, broker, {

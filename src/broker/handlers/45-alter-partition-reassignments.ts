@@ -13,7 +13,7 @@ export const alterPartitionReassignments = handler({
   access: { cluster: 'ALTER' },
   isAdministrative: true,
   forwarding: 'always',
-  pieces: [{ entries: ['topics', 'partitions'], answers: ['responses', 'partitions'] }],
+  pieces: [{ entries: ['topics', 'partitions'], responses: ['responses', 'partitions'] }],
 
   async handle({ topics, allowReplicationFactorChange }, _context, broker) {
     const altered = await broker.controller.write((state, { config }) =>

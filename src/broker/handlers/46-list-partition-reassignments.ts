@@ -12,7 +12,7 @@ export const listPartitionReassignments = handler({
   response: listPartitionReassignmentsResponse,
   access: { cluster: 'DESCRIBE' },
   forwarding: 'byHandler',
-  pieces: [{ entries: ['topics', 'partitionIndexes'], answers: ['topics'] }],
+  pieces: [{ entries: ['topics', 'partitionIndexes'], responses: ['topics'] }],
 
   handle: ({ topics }, _context, broker) => ({
     errorCode: ErrorCode.NONE,

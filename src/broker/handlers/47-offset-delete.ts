@@ -1,23 +1,23 @@
 /** OffsetDelete (KIP-496). */
 import { offsetDeleteRequest, offsetDeleteResponse } from '../../../protocol/schema/47-offset-delete.ts';
 import { handler } from './handler.ts';
-import { answerPartitions } from './shared/known-partitions.ts';
+import { respondForPartitions } from './shared/known-partitions.ts';
 
 export const offsetDelete = handler({
   request: offsetDeleteRequest,
   response: offsetDeleteResponse,
   access: { group: 'DELETE' },
   isAdministrative: true,
-  pieces: [{ entries: ['topics', 'partitions'], answers: ['topics', 'partitions'] }],
+  pieces: [{ entries: ['topics', 'partitions'], responses: ['topics', 'partitions'] }],
 
   async handle({ groupId, topics }, context, broker) {
-    const answers = await answerPartitions(topics, false, context, broker, (known) =>
+    const responses = await respondForPartitions(topics, false, context, broker, (known) =>
       broker.groups.deleteOffsets(
         groupId,
         known.map(({ topic, asked }) => ({ topic, partition: asked.partitionIndex })),
       ),
     );
-    return { topics: answers.map(({ name, partitions }) => ({ name, partitions })) };
+    return { topics: responses.map(({ name, partitions }) => ({ name, partitions })) };
   },
 
   failed: (_request, { errorCode }) => ({ errorCode }),

@@ -14,7 +14,7 @@ export const alterClientQuotas = handler({
   access: { cluster: 'ALTER_CONFIGS' },
   isAdministrative: true,
   forwarding: 'always',
-  pieces: [{ entries: ['entries'], answers: ['entries'] }],
+  pieces: [{ entries: ['entries'], responses: ['entries'] }],
 
   async handle({ entries, validateOnly }, _context, broker) {
     const alterations = entries.map(({ entity, ops }) => ({

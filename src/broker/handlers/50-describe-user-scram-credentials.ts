@@ -11,7 +11,7 @@ export const describeUserScramCredentials = handler({
   request: describeUserScramCredentialsRequest,
   response: describeUserScramCredentialsResponse,
   access: { cluster: 'DESCRIBE' },
-  pieces: [{ entries: ['users'], answers: ['results'] }],
+  pieces: [{ entries: ['users'], responses: ['results'] }],
 
   handle({ users }, _context, broker) {
     const names = (users ?? []).map(({ name }) => name);

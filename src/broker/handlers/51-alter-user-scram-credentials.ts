@@ -16,8 +16,8 @@ export const alterUserScramCredentials = handler({
   isAdministrative: true,
   forwarding: 'always',
   pieces: [
-    { entries: ['deletions'], answers: ['results'] },
-    { entries: ['upsertions'], answers: ['results'] },
+    { entries: ['deletions'], responses: ['results'] },
+    { entries: ['upsertions'], responses: ['results'] },
   ],
 
   async handle(request, _context, broker) {

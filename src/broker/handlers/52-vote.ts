@@ -2,7 +2,7 @@
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { voteRequest, voteResponse } from '../../../protocol/schema/52-vote.ts';
 import { handler } from './handler.ts';
-import { metadataPartition, nodeEndpoints, partitionAnswer } from './shared/quorum-messages.ts';
+import { metadataPartition, nodeEndpoints, partitionResponse } from './shared/quorum-messages.ts';
 
 export const vote = handler({
   request: voteRequest,
@@ -11,7 +11,7 @@ export const vote = handler({
 
   async handle({ clusterId, voterId, topics }, { apiVersion, listenerName }, broker) {
     const asked = metadataPartition(topics);
-    const answer = await broker.quorum.vote({
+    const response = await broker.quorum.vote({
       clusterId,
       voter: { id: voterId, directoryId: asked.voterDirectoryId },
       replica: { id: asked.replicaId, directoryId: asked.replicaDirectoryId },
@@ -22,8 +22,8 @@ export const vote = handler({
     });
     return {
       errorCode: ErrorCode.NONE,
-      topics: partitionAnswer(answer, { voteGranted: answer.voteGranted }),
-      ...(apiVersion < 1 ? {} : { nodeEndpoints: nodeEndpoints(answer, listenerName) }),
+      topics: partitionResponse(response, { voteGranted: response.voteGranted }),
+      ...(apiVersion < 1 ? {} : { nodeEndpoints: nodeEndpoints(response, listenerName) }),
     };
   },
 

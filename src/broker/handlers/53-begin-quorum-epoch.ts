@@ -2,7 +2,7 @@
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { beginQuorumEpochRequest, beginQuorumEpochResponse } from '../../../protocol/schema/53-begin-quorum-epoch.ts';
 import { handler } from './handler.ts';
-import { metadataPartition, nodeEndpoints, partitionAnswer } from './shared/quorum-messages.ts';
+import { metadataPartition, nodeEndpoints, partitionResponse } from './shared/quorum-messages.ts';
 
 export const beginQuorumEpoch = handler({
   request: beginQuorumEpochRequest,
@@ -12,11 +12,11 @@ export const beginQuorumEpoch = handler({
   async handle({ clusterId, voterId, topics, leaderEndpoints }, { apiVersion, listenerName }, broker) {
     const { voterDirectoryId, leaderId, leaderEpoch } = metadataPartition(topics);
     const voter = { id: voterId, directoryId: voterDirectoryId };
-    const answer = await broker.quorum.beginQuorumEpoch({ clusterId, voter, leaderId, leaderEpoch, leaderEndpoints });
+    const response = await broker.quorum.beginQuorumEpoch({ clusterId, voter, leaderId, leaderEpoch, leaderEndpoints });
     return {
       errorCode: ErrorCode.NONE,
-      topics: partitionAnswer(answer, {}),
-      ...(apiVersion < 1 ? {} : { nodeEndpoints: nodeEndpoints(answer, listenerName) }),
+      topics: partitionResponse(response, {}),
+      ...(apiVersion < 1 ? {} : { nodeEndpoints: nodeEndpoints(response, listenerName) }),
     };
   },
 

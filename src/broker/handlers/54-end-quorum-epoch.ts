@@ -3,7 +3,7 @@ import { ErrorCode } from '../../../protocol/errors.ts';
 import { endQuorumEpochRequest, endQuorumEpochResponse } from '../../../protocol/schema/54-end-quorum-epoch.ts';
 import { NO_DIRECTORY } from '../raft/replica-key.ts';
 import { handler } from './handler.ts';
-import { metadataPartition, nodeEndpoints, partitionAnswer } from './shared/quorum-messages.ts';
+import { metadataPartition, nodeEndpoints, partitionResponse } from './shared/quorum-messages.ts';
 
 export const endQuorumEpoch = handler({
   request: endQuorumEpochRequest,
@@ -16,7 +16,7 @@ export const endQuorumEpoch = handler({
       apiVersion < 1
         ? preferredSuccessors.map((id) => ({ id, directoryId: NO_DIRECTORY }))
         : preferredCandidates.map((each) => ({ id: each.candidateId, directoryId: each.candidateDirectoryId }));
-    const answer = await broker.quorum.endQuorumEpoch({
+    const response = await broker.quorum.endQuorumEpoch({
       clusterId,
       leaderId,
       leaderEpoch,
@@ -25,8 +25,8 @@ export const endQuorumEpoch = handler({
     });
     return {
       errorCode: ErrorCode.NONE,
-      topics: partitionAnswer(answer, {}),
-      ...(apiVersion < 1 ? {} : { nodeEndpoints: nodeEndpoints(answer, listenerName) }),
+      topics: partitionResponse(response, {}),
+      ...(apiVersion < 1 ? {} : { nodeEndpoints: nodeEndpoints(response, listenerName) }),
     };
   },
 

@@ -20,9 +20,9 @@ export const envelope = handler({
     const principal = principalOf(requestPrincipal);
     const clientHost = `/${addressOf(clientHostAddress)}`;
     const forwarded = contextWithin(context, { principal, clientHost, isForwarded: true });
-    const answer = await broker.dispatchForwarded(requestData, forwarded);
+    const response = await broker.dispatchForwarded(requestData, forwarded);
     const metadataOffset = (broker.quorum.highWatermark ?? 0) - 1;
-    return { errorCode: ErrorCode.NONE, responseData: Buffer.concat(inMemory(answer)), metadataOffset };
+    return { errorCode: ErrorCode.NONE, responseData: Buffer.concat(inMemory(response)), metadataOffset };
   },
 
   failed: (_request, { errorCode }) => ({ errorCode, responseData: null }),

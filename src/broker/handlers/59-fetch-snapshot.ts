@@ -12,7 +12,7 @@ export const fetchSnapshot = handler({
 
   async handle({ clusterId, replicaId, maxBytes, topics }, { apiVersion, listenerName }, broker) {
     const { currentLeaderEpoch, snapshotId, position, replicaDirectoryId } = metadataPartition(topics);
-    const answer = await broker.quorum.fetchSnapshot({
+    const response = await broker.quorum.fetchSnapshot({
       clusterId,
       replica: { id: replicaId, directoryId: replicaDirectoryId },
       currentLeaderEpoch,
@@ -20,20 +20,20 @@ export const fetchSnapshot = handler({
       position,
       maxBytes,
     });
-    const { error, leaderId, leaderEpoch } = answer;
+    const { error, leaderId, leaderEpoch } = response;
     const partition = {
       index: 0,
       errorCode: ErrorCode[error],
-      snapshotId: answer.snapshotId,
+      snapshotId: response.snapshotId,
       currentLeader: { leaderId, leaderEpoch },
-      size: answer.size,
-      position: answer.position,
-      unalignedRecords: [answer.bytes],
+      size: response.size,
+      position: response.position,
+      unalignedRecords: [response.bytes],
     };
     return {
       errorCode: ErrorCode.NONE,
       topics: [{ name: METADATA_TOPIC, partitions: [partition] }],
-      ...(apiVersion < 1 ? {} : { nodeEndpoints: nodeEndpoints(answer, listenerName) }),
+      ...(apiVersion < 1 ? {} : { nodeEndpoints: nodeEndpoints(response, listenerName) }),
     };
   },
 

@@ -13,7 +13,7 @@ export const describeProducers = handler({
   request: describeProducersRequest,
   response: describeProducersResponse,
   access: 'byHandler',
-  pieces: [{ entries: ['topics', 'partitionIndexes'], answers: ['topics', 'partitions'] }],
+  pieces: [{ entries: ['topics', 'partitionIndexes'], responses: ['topics', 'partitions'] }],
 
   handle: ({ topics }, context, broker) => ({
     topics: topics.map(({ name, partitionIndexes }) => ({

@@ -15,7 +15,7 @@ export const describeTransactions = handler({
   request: describeTransactionsRequest,
   response: describeTransactionsResponse,
   access: 'byHandler',
-  pieces: [{ entries: ['transactionalIds'], answers: ['transactionStates'] }],
+  pieces: [{ entries: ['transactionalIds'], responses: ['transactionStates'] }],
 
   async handle({ transactionalIds }, context, broker) {
     return { transactionStates: await Promise.all(transactionalIds.map((id) => describe(id, context, broker))) };

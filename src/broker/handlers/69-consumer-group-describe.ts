@@ -11,7 +11,7 @@ export const consumerGroupDescribe = handler({
   request: consumerGroupDescribeRequest,
   response: consumerGroupDescribeResponse,
   access: 'byHandler',
-  pieces: [{ entries: ['groupIds'], answers: ['groups'] }],
+  pieces: [{ entries: ['groupIds'], responses: ['groups'] }],
 
   async handle(request, context, broker) {
     checkConsumerProtocol(broker);

@@ -19,8 +19,8 @@ export const assignReplicasToDirs = handler({
       ),
     );
     const request = { brokerId, brokerEpoch, assignments };
-    const answer = await broker.controller.write((state, { config }) => decide(state, config, request));
-    const assigned = answer.values();
+    const response = await broker.controller.write((state, { config }) => decide(state, config, request));
+    const assigned = response.values();
     return {
       errorCode: ErrorCode.NONE,
       directories: directories.map(({ id, topics }) => ({

@@ -12,7 +12,7 @@ import { mayDoToTopic } from './access/access.ts';
 import { topicOperations } from './access/authorized-operations.ts';
 import { handler } from './handler.ts';
 
-type TopicAnswer = NonNullable<Encodable<typeof describeTopicPartitionsResponse>['topics']>[number];
+type TopicResponse = NonNullable<Encodable<typeof describeTopicPartitionsResponse>['topics']>[number];
 
 export const describeTopicPartitions = handler({
   request: describeTopicPartitionsRequest,
@@ -28,20 +28,20 @@ export const describeTopicPartitions = handler({
         : [...new Set(topics.map(({ name }) => name))];
     const names = all.sort().filter((name) => cursor === null || name >= cursor.topicName);
     let room = Math.max(1, Math.min(responsePartitionLimit, broker.config.maxRequestPartitionSizeLimit));
-    const answers: TopicAnswer[] = [];
+    const responses: TopicResponse[] = [];
     const slices = broker.scheduler.slices().begin();
     for (const name of names) {
       if (slices.isOver) await slices.pause();
       const first = name === cursor?.topicName ? cursor.partitionIndex : 0;
-      if (room === 0) return { topics: answers, nextCursor: { topicName: name, partitionIndex: first } };
+      if (room === 0) return { topics: responses, nextCursor: { topicName: name, partitionIndex: first } };
       if (!mayDescribe(name)) {
-        answers.push({ name, errorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED });
+        responses.push({ name, errorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED });
         continue;
       }
       const topic = image.topicsByName.get(name);
       if (topic === undefined) {
         const isNameValid = broker.topics.isValidName(name);
-        answers.push({
+        responses.push({
           name,
           errorCode: isNameValid ? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION : ErrorCode.INVALID_TOPIC_EXCEPTION,
           topicAuthorizedOperations: topicOperations(broker, context, name),
@@ -51,7 +51,7 @@ export const describeTopicPartitions = handler({
       const rest = [...topic.partitions.values()].filter(({ partition }) => partition >= first);
       const page = rest.slice(0, room);
       room -= page.length;
-      answers.push({
+      responses.push({
         name,
         topicId: topic.id,
         isInternal: isInternalTopic(name),
@@ -60,9 +60,9 @@ export const describeTopicPartitions = handler({
       });
       const next = rest[page.length];
       if (next !== undefined)
-        return { topics: answers, nextCursor: { topicName: name, partitionIndex: next.partition } };
+        return { topics: responses, nextCursor: { topicName: name, partitionIndex: next.partition } };
     }
-    return { topics: answers, nextCursor: null };
+    return { topics: responses, nextCursor: null };
   },
 
   failed: ({ topics }, { errorCode }) => ({ topics: topics.map(({ name }) => ({ name, errorCode })) }),

@@ -11,7 +11,7 @@ export const shareGroupDescribe = handler({
   request: shareGroupDescribeRequest,
   response: shareGroupDescribeResponse,
   access: 'byHandler',
-  pieces: [{ entries: ['groupIds'], answers: ['groups'] }],
+  pieces: [{ entries: ['groupIds'], responses: ['groups'] }],
 
   async handle(request, context, broker) {
     checkShareProtocol(broker);

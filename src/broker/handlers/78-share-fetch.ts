@@ -37,8 +37,8 @@ const RECORD_LIMIT = 1;
 const EMPTY = Buffer.alloc(0);
 
 type Request = Decoded<typeof shareFetchRequest>;
-type Answer = Encodable<typeof shareFetchResponse>;
-type PartitionAnswer = NonNullable<NonNullable<Answer['responses']>[number]['partitions']>[number];
+type HandlerResponse = Encodable<typeof shareFetchResponse>;
+type PartitionResponse = NonNullable<NonNullable<HandlerResponse['responses']>[number]['partitions']>[number];
 /** The partitions of a session that have records or an error. */
 type Fetched = Map<SessionPartition, Acquisition | KafkaError>;
 
@@ -74,7 +74,7 @@ export const shareFetch = handler({
     // A later request of the session does not wait for this one.
     const limits = { deadlineMs: session.epoch === nextEpoch ? deadlineMs : 0, ...request };
     const fetched = session.isOpen && !isRenewAck ? await fetchAll(session, limits, context, broker) : undefined;
-    return answerOf(session, fetched, acknowledged, context, broker);
+    return responseOf(session, fetched, acknowledged, context, broker);
   },
 
   failed(_request, { errorCode, message }) {
@@ -194,14 +194,14 @@ async function fetchAll(
 }
 
 /** @param fetched undefined if the request fetched nothing */
-function answerOf(
+function responseOf(
   session: ShareSession,
   fetched: Fetched | undefined,
   acknowledged: readonly Acknowledged[],
   context: RequestContext,
   broker: BrokerContext,
-): Answer {
-  const answers = new Map<string, readonly [topicId: string, answer: PartitionAnswer]>();
+): HandlerResponse {
+  const responses = new Map<string, readonly [topicId: string, response: PartitionResponse]>();
   if (fetched !== undefined) {
     // A later request may have removed a partition from the session after its records were acquired.
     for (const each of new Set([...session.partitions.values(), ...fetched.keys()])) {
@@ -212,19 +212,21 @@ function answerOf(
         found === undefined || found instanceof KafkaError
           ? { records: EMPTY, ...errorFields(found, each, broker) }
           : { records: found.records, acquiredRecords: found.acquired };
-      answers.set(partitionKey(each), [each.topicId, { partitionIndex: each.partition, ...fields }]);
+      responses.set(partitionKey(each), [each.topicId, { partitionIndex: each.partition, ...fields }]);
     }
   }
   for (const each of acknowledged) {
     const { topicId, partition, error } = each;
-    const answer = answers.get(partitionKey(each))?.[1] ?? { partitionIndex: partition, records: EMPTY };
+    const response = responses.get(partitionKey(each))?.[1] ?? { partitionIndex: partition, records: EMPTY };
     const fields = { acknowledgeErrorCode: error?.errorCode ?? 0, acknowledgeErrorMessage: error?.message ?? null };
-    answers.set(partitionKey(each), [topicId, Object.assign(answer, fields)]);
+    responses.set(partitionKey(each), [topicId, Object.assign(response, fields)]);
   }
-  const moved = [...answers.values()].flatMap(([, answer]) => (answer.currentLeader === undefined ? [] : [answer]));
+  const moved = [...responses.values()].flatMap(([, response]) =>
+    response.currentLeader === undefined ? [] : [response],
+  );
   return {
     acquisitionLockTimeoutMs: broker.shares.settingsOf(session.groupId).lockDurationMs,
-    responses: byTopicId(answers.values()),
+    responses: byTopicId(responses.values()),
     nodeEndpoints: moved.length > 0 ? nodeEndpointsOf(moved, context, broker) : [],
   };
 }

@@ -12,15 +12,15 @@ export const updateRaftVoter = handler({
   async handle(request, { listenerName }, broker) {
     const { clusterId, currentLeaderEpoch, voterId, voterDirectoryId, listeners, kRaftVersionFeature } = request;
     const { minSupportedVersion, maxSupportedVersion } = kRaftVersionFeature;
-    const answer = await broker.quorum.updateVoter({
+    const response = await broker.quorum.updateVoter({
       clusterId,
       currentLeaderEpoch,
       voter: { id: voterId, directoryId: voterDirectoryId },
       endpoints: listeners,
       kraftVersions: { minVersion: minSupportedVersion, maxVersion: maxSupportedVersion },
     });
-    const { error, leaderId, leaderEpoch } = answer;
-    const [at] = nodeEndpoints(answer, listenerName);
+    const { error, leaderId, leaderEpoch } = response;
+    const [at] = nodeEndpoints(response, listenerName);
     return {
       errorCode: ErrorCode[error],
       currentLeader: { leaderId, leaderEpoch, ...(at === undefined ? {} : { host: at.host, port: at.port }) },

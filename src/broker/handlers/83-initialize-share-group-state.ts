@@ -4,14 +4,14 @@ import {
   initializeShareGroupStateResponse,
 } from '../../../protocol/schema/83-initialize-share-group-state.ts';
 import { handler } from './handler.ts';
-import { answerShareStates, SHARE_STATE_API } from './shared/share-state-responses.ts';
+import { respondWithShareStates, SHARE_STATE_API } from './shared/share-state-responses.ts';
 
 export const initializeShareGroupState = handler({
   request: initializeShareGroupStateRequest,
   response: initializeShareGroupStateResponse,
   ...SHARE_STATE_API,
   handle: (request, _context, { shareStates }) =>
-    answerShareStates(request, (key, { stateEpoch, startOffset }) =>
+    respondWithShareStates(request, (key, { stateEpoch, startOffset }) =>
       shareStates.initialize(key, stateEpoch, startOffset),
     ),
 });

@@ -4,12 +4,12 @@ import {
   readShareGroupStateResponse,
 } from '../../../protocol/schema/84-read-share-group-state.ts';
 import { handler } from './handler.ts';
-import { answerShareStates, SHARE_STATE_API } from './shared/share-state-responses.ts';
+import { respondWithShareStates, SHARE_STATE_API } from './shared/share-state-responses.ts';
 
 export const readShareGroupState = handler({
   request: readShareGroupStateRequest,
   response: readShareGroupStateResponse,
   ...SHARE_STATE_API,
   handle: (request, _context, { shareStates }) =>
-    answerShareStates(request, (key, { leaderEpoch }) => shareStates.read(key, leaderEpoch)),
+    respondWithShareStates(request, (key, { leaderEpoch }) => shareStates.read(key, leaderEpoch)),
 });

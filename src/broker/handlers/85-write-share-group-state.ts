@@ -4,12 +4,12 @@ import {
   writeShareGroupStateResponse,
 } from '../../../protocol/schema/85-write-share-group-state.ts';
 import { handler } from './handler.ts';
-import { answerShareStates, SHARE_STATE_API } from './shared/share-state-responses.ts';
+import { respondWithShareStates, SHARE_STATE_API } from './shared/share-state-responses.ts';
 
 export const writeShareGroupState = handler({
   request: writeShareGroupStateRequest,
   response: writeShareGroupStateResponse,
   ...SHARE_STATE_API,
   handle: (request, _context, { shareStates }) =>
-    answerShareStates(request, (key, write) => shareStates.write(key, write)),
+    respondWithShareStates(request, (key, write) => shareStates.write(key, write)),
 });

@@ -4,11 +4,11 @@ import {
   deleteShareGroupStateResponse,
 } from '../../../protocol/schema/86-delete-share-group-state.ts';
 import { handler } from './handler.ts';
-import { answerShareStates, SHARE_STATE_API } from './shared/share-state-responses.ts';
+import { respondWithShareStates, SHARE_STATE_API } from './shared/share-state-responses.ts';
 
 export const deleteShareGroupState = handler({
   request: deleteShareGroupStateRequest,
   response: deleteShareGroupStateResponse,
   ...SHARE_STATE_API,
-  handle: (request, _context, { shareStates }) => answerShareStates(request, (key) => shareStates.delete(key)),
+  handle: (request, _context, { shareStates }) => respondWithShareStates(request, (key) => shareStates.delete(key)),
 });

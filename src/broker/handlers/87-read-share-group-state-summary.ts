@@ -4,11 +4,12 @@ import {
   readShareGroupStateSummaryResponse,
 } from '../../../protocol/schema/87-read-share-group-state-summary.ts';
 import { handler } from './handler.ts';
-import { answerShareStates, SHARE_STATE_API } from './shared/share-state-responses.ts';
+import { respondWithShareStates, SHARE_STATE_API } from './shared/share-state-responses.ts';
 
 export const readShareGroupStateSummary = handler({
   request: readShareGroupStateSummaryRequest,
   response: readShareGroupStateSummaryResponse,
   ...SHARE_STATE_API,
-  handle: (request, _context, { shareStates }) => answerShareStates(request, (key) => shareStates.readSummary(key)),
+  handle: (request, _context, { shareStates }) =>
+    respondWithShareStates(request, (key) => shareStates.readSummary(key)),
 });

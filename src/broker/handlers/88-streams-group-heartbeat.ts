@@ -38,16 +38,16 @@ export const streamsGroupHeartbeat = handler({
       },
       poolClientOf(context),
     );
-    const { answer, missingTopics, longestIntervalMs } = outcome;
+    const { response, missingTopics, longestIntervalMs } = outcome;
     const obstacle = missingTopics.length === 0 ? null : createMissing(outcome, context, broker);
-    if (obstacle === null) return answer;
-    const status = answer.status.map((each) =>
+    if (obstacle === null) return response;
+    const status = response.status.map((each) =>
       isStatus(each, 'MISSING_INTERNAL_TOPICS')
         ? { ...each, statusDetail: shortened(`${each.statusDetail}; ${obstacle}.`) }
         : each,
     );
     // The group will not settle soon.
-    return { ...answer, status, heartbeatIntervalMs: longestIntervalMs };
+    return { ...response, status, heartbeatIntervalMs: longestIntervalMs };
   },
 
   failed: (_request, { errorCode, message }) => ({ errorCode, errorMessage: shortened(message) }),

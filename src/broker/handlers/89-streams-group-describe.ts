@@ -15,7 +15,7 @@ export const streamsGroupDescribe = handler({
   request: streamsGroupDescribeRequest,
   response: streamsGroupDescribeResponse,
   access: 'byHandler',
-  pieces: [{ entries: ['groupIds'], answers: ['groups'] }],
+  pieces: [{ entries: ['groupIds'], responses: ['groups'] }],
 
   async handle(request, context, broker) {
     checkStreamsProtocol(broker);

@@ -21,7 +21,7 @@ export const describeShareGroupOffsets = handler({
   request: describeShareGroupOffsetsRequest,
   response: describeShareGroupOffsetsResponse,
   access: 'byHandler',
-  pieces: [{ entries: ['groups', 'topics', 'partitions'], answers: ['groups', 'topics', 'partitions'] }],
+  pieces: [{ entries: ['groups', 'topics', 'partitions'], responses: ['groups', 'topics', 'partitions'] }],
 
   async handle(request, context, broker) {
     checkShareProtocol(broker);
@@ -61,11 +61,11 @@ async function describe(
     ...allowed.map(({ topicName, partitions }) => ({
       topicName,
       topicId: broker.image().topicsByName.get(topicName)?.id,
-      partitions: partitions.map((partition) => answer(partition, positions.next().value!)),
+      partitions: partitions.map((partition) => response(partition, positions.next().value!)),
     })),
     ...forbidden.map(({ topicName, partitions }) => ({
       topicName,
-      partitions: partitions.map((partition) => answer(partition, topicForbidden(topicName))),
+      partitions: partitions.map((partition) => response(partition, topicForbidden(topicName))),
     })),
   ];
 }
@@ -79,7 +79,7 @@ async function describeLed(groupId: string, asked: readonly Topic[], context: Re
       partition.checkLeader(-1);
       return { partitionIndex, startOffset: -1, deliveries: await deliveriesIn(broker.shares, groupId, partition) };
     } catch (failure) {
-      return answer(partitionIndex, toKafkaError(failure));
+      return response(partitionIndex, toKafkaError(failure));
     }
   };
   // Each partition once, since an answer costs a pass over its window.
@@ -99,7 +99,7 @@ async function topicsWithState(groupId: string, { groups, image }: BrokerContext
   });
 }
 
-function answer(partitionIndex: number, position: SharePosition | KafkaError) {
+function response(partitionIndex: number, position: SharePosition | KafkaError) {
   if (!(position instanceof KafkaError)) return { partitionIndex, ...position };
   return { partitionIndex, startOffset: -1, errorCode: position.errorCode, errorMessage: position.message };
 }

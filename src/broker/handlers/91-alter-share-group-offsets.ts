@@ -15,7 +15,7 @@ export const alterShareGroupOffsets = handler({
   request: alterShareGroupOffsetsRequest,
   response: alterShareGroupOffsetsResponse,
   access: { group: 'READ' },
-  pieces: [{ entries: ['topics', 'partitions'], answers: ['responses', 'partitions'] }],
+  pieces: [{ entries: ['topics', 'partitions'], responses: ['responses', 'partitions'] }],
   isAdministrative: true,
 
   async handle({ groupId, topics }, context, broker) {

@@ -13,7 +13,7 @@ export const deleteShareGroupOffsets = handler({
   request: deleteShareGroupOffsetsRequest,
   response: deleteShareGroupOffsetsResponse,
   access: { group: 'DELETE' },
-  pieces: [{ entries: ['topics'], answers: ['responses'] }],
+  pieces: [{ entries: ['topics'], responses: ['responses'] }],
   isAdministrative: true,
 
   async handle({ groupId, topics }, context, broker) {

@@ -134,11 +134,11 @@ export interface ControllerContext {
   readonly quotas: Pick<Quotas, 'begin'> | null;
   /** See `AuditLog`. Null for the node's own requests. */
   readonly audit: {
-    answered(
+    responded(
       api: { readonly request: Message },
       request: object,
       context: RequestContext,
-      answer: object | null,
+      response: object | null,
       isChange: boolean,
     ): Generator<undefined, void>;
   } | null;

@@ -56,7 +56,7 @@ export interface Pieces<Req extends Message = Message> {
   /** The arrays that lead to the entries in the request: `['topics', 'partitions']`. */
   readonly entries: readonly string[];
   /** The arrays that lead to the entries in the answer. */
-  readonly answers: readonly string[];
+  readonly responses: readonly string[];
   /** Requests with fewer array elements are handled at once, even if they are large. */
   readonly fromElements?: number;
   /** Changes the request of a piece, which has `share` of all entries. */

@@ -39,17 +39,17 @@ export interface RequestContext {
   readonly startedMs: number;
   /** As `startedMs`, but for a fetch that waited for records the end of that wait. */
   readonly workedSinceMs: number;
-  /** For fetches, see `FetchAnswer.waitEnded`. */
+  /** For fetches, see `FetchOutcome.waitEnded`. */
   waitEnded(): void;
   /** Calls back once when the connection closes. Returns a function that cancels this. */
   onDisconnect(callback: () => void): () => void;
-  /** See `AnswerTurn.comes`. Large answers wait for it, so that a connection holds at most one of them. */
-  answerTurn(): boolean | Promise<boolean>;
+  /** See `ResponseTurn.comes`. Large answers wait for it, so that a connection holds at most one of them. */
+  responseTurn(): boolean | Promise<boolean>;
   /** Whether the answer may contain file regions. */
   readonly takesFiles: boolean;
   /** Calls back once when the answer was sent or will not be sent. */
-  onAnswerSent(callback: () => void): void;
-  /** For fetches, see `FetchAnswer.hasRecords`. */
+  onResponseSent(callback: () => void): void;
+  /** For fetches, see `FetchOutcome.hasRecords`. */
   hasRecords: boolean;
 }
 
@@ -66,8 +66,8 @@ export function contextWithin(outer: RequestContext, changes: Partial<RequestCon
     decisions: null,
     // These methods may be inherited, and copying the object would lose them.
     onDisconnect: (callback) => outer.onDisconnect(callback),
-    answerTurn: () => outer.answerTurn(),
-    onAnswerSent: (callback) => outer.onAnswerSent(callback),
+    responseTurn: () => outer.responseTurn(),
+    onResponseSent: (callback) => outer.onResponseSent(callback),
     waitEnded: () => outer.waitEnded(),
     ...changes,
   };

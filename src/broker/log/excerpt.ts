@@ -10,9 +10,9 @@ import type { Executor } from '../../common/platform/workers/executor.ts';
 import { decompression, runElsewhere, tryHere } from './decompression.ts';
 
 /** Making objects of so many records and headers takes the event loop a few milliseconds. */
-const MOST_OBJECTS = 20_000;
+const MAX_OBJECTS = 20_000;
 /** A record cannot be read in slices. */
-const MOST_HEADERS = 10_000;
+const MAX_HEADERS = 10_000;
 
 export interface ExcerptLimits {
   readonly fromOffset: number;
@@ -45,7 +45,7 @@ export const excerpt = decompression('excerpt', (input: ExcerptInput, maxBytes):
   const isPlain = batch.compression === 'none';
   while (cursor.next()) {
     const excess = excessOf(cursor, isPlain ? undefined : input.maxRecordBytes);
-    const isFull = count >= input.maxRecords || cursor.end - start > input.maxBytes || objects >= MOST_OBJECTS;
+    const isFull = count >= input.maxRecords || cursor.end - start > input.maxBytes || objects >= MAX_OBJECTS;
     if (cursor.offsetDelta < fromDelta) {
       start = cursor.end;
     } else if (count > 0 && (excess !== undefined || isFull)) {
@@ -74,7 +74,7 @@ export const excerpt = decompression('excerpt', (input: ExcerptInput, maxBytes):
 function excessOf(cursor: RecordCursor, maxRecordBytes = Number.POSITIVE_INFINITY): string | undefined {
   const { start, end, objects } = cursor;
   if (end - start > maxRecordBytes) return `${end - start} bytes, more than http.consume.max.record.bytes`;
-  if (objects - 1 > MOST_HEADERS) return `${objects - 1} headers, more than ${MOST_HEADERS}`;
+  if (objects - 1 > MAX_HEADERS) return `${objects - 1} headers, more than ${MAX_HEADERS}`;
   // Header keys become property names (ADR 0075).
   const keyBytes = end - start > MAX_HASHED_LENGTH ? cursor.longestHeaderKey : 0;
   return keyBytes > MAX_HASHED_LENGTH ? `a header key of ${keyBytes} bytes, more than ${MAX_HASHED_LENGTH}` : undefined;

@@ -21,7 +21,7 @@ import { DEFAULT_PRODUCER_ID_EXPIRATION_MS, type LogOptions } from './log-option
 import { type DamageAt, findDamage, isTornEnd, type KeptBytes, keepBytes, takeOut } from './recovery/damage.ts';
 import { rebuildProducers } from './recovery/rebuild-producers.ts';
 import { SegmentRecovery } from './recovery/segment-recovery.ts';
-import { batchSizeAt, isHeaderThere, lastOffsetAt, SMALLEST_BATCH_BYTES } from './segments/batch-walk.ts';
+import { batchSizeAt, isHeaderThere, lastOffsetAt, MIN_BATCH_BYTES } from './segments/batch-walk.ts';
 import { IndexCache } from './segments/index-cache.ts';
 import { OffsetIndex } from './segments/offset-index.ts';
 import { OpenFiles } from './segments/open-files.ts';
@@ -251,7 +251,7 @@ class LogLoader {
       let at = 0;
       while (isHeaderThere(chunk, at, length)) {
         const batchBytes = batchSizeAt(chunk, at);
-        if (batchBytes < SMALLEST_BATCH_BYTES || position + at + batchBytes > size) return undefined;
+        if (batchBytes < MIN_BATCH_BYTES || position + at + batchBytes > size) return undefined;
         nextOffset = lastOffsetAt(chunk, at) + 1;
         at += batchBytes;
       }

@@ -58,8 +58,8 @@ export class LogOpener {
     this.#options = options;
     this.#tailBudget = new TailBudget(options.tailBytes, options.tailBytesPerLog, options.buffers);
     // The other half is for sockets and for files that are open only briefly.
-    const mostOpenFiles = Math.floor(options.fs.mostDescriptors / 2);
-    this.#openFiles = new OpenFiles(Math.min(options.maxOpenFiles ?? DEFAULT_OPEN_FILES, mostOpenFiles));
+    const maxOpenFiles = Math.floor(options.fs.maxDescriptors / 2);
+    this.#openFiles = new OpenFiles(Math.min(options.maxOpenFiles ?? DEFAULT_OPEN_FILES, maxOpenFiles));
     const warnings = new RepeatedWarnings(options.clock);
     options.fs.onShortage(() => {
       warnings.warn('descriptors', (leftOut) => options.logger.warn({ leftOut }, SHORTAGE));

@@ -5,7 +5,7 @@ import type { Logger } from '../../common/platform/logging/logger.ts';
 import type { Random } from '../../common/platform/random.ts';
 import type { Executor } from '../../common/platform/workers/executor.ts';
 import type { DiskWrites } from './appends/disk-writes.ts';
-import type { DiskRoom } from './directories/disk-space.ts';
+import type { DiskSpace } from './directories/disk-space.ts';
 import type { TopicPartition } from './directories/file-names.ts';
 import type { LogConfig } from './log-config.ts';
 import type { IndexCache } from './segments/index-cache.ts';
@@ -48,7 +48,7 @@ export interface LogOptions {
   readonly openFiles?: OpenFiles;
   readonly writes?: DiskWrites;
   /** Refuses records when the disk is nearly full. Default: the log may fill the disk. */
-  readonly room?: DiskRoom | undefined;
+  readonly room?: DiskSpace | undefined;
   /** Called once when the disk fails. The log refuses everything from then on. */
   readonly onStorageFailure?: (error: KafkaError) => void;
 }

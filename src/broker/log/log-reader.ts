@@ -19,7 +19,7 @@ export interface OffsetAtTimestamp extends FoundRecord {
 }
 
 /** Smaller reads go through memory: finding the end and waiting for the sending would take longer. */
-const SMALLEST_REGION_BYTES = 128 * 1024;
+const MIN_REGION_BYTES = 128 * 1024;
 
 export class LogReader {
   readonly #log: LogState;
@@ -86,7 +86,7 @@ export class LogReader {
     let segment = (this.#log.segments.floor(from) ?? this.#log.segments.first())?.[1];
     while (segment !== undefined) {
       this.#checkReadable();
-      if (limits.mayStayInFile === true && maxBytes >= SMALLEST_REGION_BYTES) {
+      if (limits.mayStayInFile === true && maxBytes >= MIN_REGION_BYTES) {
         const located = await this.#locate(segment, from, bound, limits);
         if (located !== undefined) return located;
       }
@@ -109,7 +109,7 @@ export class LogReader {
   async #locate(segment: Segment, from: number, bound: number, limits: ReadLimits): Promise<FetchData | undefined> {
     if (!segment.isSendable) return undefined;
     const committed = Math.min(bound, this.#log.highWatermark);
-    const found = await this.#orFail(locateBatches(segment, from, committed, SMALLEST_REGION_BYTES, limits.maxBytes));
+    const found = await this.#orFail(locateBatches(segment, from, committed, MIN_REGION_BYTES, limits.maxBytes));
     if (found === undefined) return undefined;
     const { position, sizeInBytes, nextOffset } = found;
     const region: FileRegion = {
@@ -152,7 +152,7 @@ export class LogReader {
         for (const { batch } of located) {
           if (batch.maxTimestamp < roughly || batch.lastOffset < logStartOffset) continue;
           const found = await this.#findIn(batch, timestamp, logStartOffset);
-          if (found !== undefined) return this.#answer(batch, found);
+          if (found !== undefined) return this.#response(batch, found);
         }
       }
     }
@@ -184,7 +184,7 @@ export class LogReader {
       for (const { batch } of located) {
         if (batch.maxTimestamp < max || batch.lastOffset < logStartOffset) continue;
         const found = await this.#findIn(batch, batch.exactMaxTimestamp, 0);
-        if (found !== undefined) return this.#answer(batch, found);
+        if (found !== undefined) return this.#response(batch, found);
       }
     }
     return null;
@@ -231,7 +231,7 @@ export class LogReader {
     throw isDiskTrouble(error) ? this.#log.fail(error, 'read from') : error;
   }
 
-  #answer(batch: BatchView, { offset, timestamp }: FoundRecord): OffsetAtTimestamp {
+  #response(batch: BatchView, { offset, timestamp }: FoundRecord): OffsetAtTimestamp {
     const { partitionLeaderEpoch } = batch;
     const leaderEpoch = partitionLeaderEpoch >= 0 ? partitionLeaderEpoch : (this.#log.epochs.epochFor(offset) ?? -1);
     return { offset, timestamp, leaderEpoch };

@@ -17,7 +17,7 @@ import { DiskWrites } from './appends/disk-writes.ts';
 import { mayNeedPreparation, Preparation } from './appends/preparation.ts';
 import type { ProducerState } from './appends/producer-state.ts';
 import { CompactableLog } from './compaction/compactable-log.ts';
-import type { DiskRoom } from './directories/disk-space.ts';
+import type { DiskSpace } from './directories/disk-space.ts';
 import type { TopicPartition } from './directories/file-names.ts';
 import type { FetchData, ReadLimits } from './fetch-data.ts';
 import type { LogConfig } from './log-config.ts';
@@ -152,7 +152,7 @@ export class Log {
     return this.#state.segments.size;
   }
 
-  get room(): DiskRoom | undefined {
+  get room(): DiskSpace | undefined {
     return this.#options.room;
   }
 

@@ -2,16 +2,16 @@
  * The newest batches of each log, in memory, so that consumers at the end of a log need no read from a file. Bounded for each log
  * and over all logs. When memory runs out, the log that was not written to for the longest time loses its tail first.
  */
-import { BufferPool, SMALLEST_POOLED_BYTES } from '../../common/collections/buffer-pool.ts';
+import { BufferPool, MIN_POOLED_BYTES } from '../../common/collections/buffer-pool.ts';
 import { Ring } from '../../common/collections/ring.ts';
 import { cutBatches } from './segments/batch-walk.ts';
 
 /** The memory that the objects of one append use. For small appends this is more than their records. */
 const BYTES_AN_APPEND = 256;
 /** An answer with more buffers is copied into one, because the system would take longer to collect them. */
-const MOST_BUFFERS = 16;
+const MAX_BUFFERS = 16;
 /** The memory that small appends share grows with the tail up to this size. */
-const MOST_ROOM_BYTES = 4096;
+const MAX_ROOM_BYTES = 4096;
 /**
  * Coordinators write small batches to 150 partitions, which only followers read, and at once. Without followers these would
  * slowly fill the whole budget.
@@ -119,13 +119,13 @@ export class TailCache {
    */
   #copyOf(records: Buffer): Buffer {
     const { length } = records;
-    if (length >= SMALLEST_POOLED_BYTES) {
+    if (length >= MIN_POOLED_BYTES) {
       const copy = this.#budget.buffers.take(length);
       records.copy(copy);
       return copy;
     }
     if (this.#room.length - this.#roomUsed < length) {
-      this.#room = Buffer.allocUnsafeSlow(Math.max(length, Math.min(this.#sizeInBytes, MOST_ROOM_BYTES)));
+      this.#room = Buffer.allocUnsafeSlow(Math.max(length, Math.min(this.#sizeInBytes, MAX_ROOM_BYTES)));
       this.#roomUsed = 0;
     }
     const copy = this.#room.subarray(this.#roomUsed, this.#roomUsed + length);
@@ -191,7 +191,7 @@ export class TailCache {
       nextOffset = cut.nextOffset;
       if (cut.end < piece.records.length) break;
     }
-    if (records.length > MOST_BUFFERS) return { records: [this.#join(records, sizeInBytes)], sizeInBytes, nextOffset };
+    if (records.length > MAX_BUFFERS) return { records: [this.#join(records, sizeInBytes)], sizeInBytes, nextOffset };
     for (const part of records) this.#budget.buffers.retain(part);
     return { records, sizeInBytes, nextOffset };
   }

@@ -14,7 +14,7 @@ import { METADATA_VERSION, MetadataVersion, supportedFeatures } from './features
 import type { Endpoint, MetadataImage } from './image/image.ts';
 import type { MetadataNode } from './metadata-node.ts';
 
-type HeartbeatAnswer = Pick<BrokerHeartbeatReply, 'isFenced' | 'shouldShutDown'>;
+type HeartbeatResult = Pick<BrokerHeartbeatReply, 'isFenced' | 'shouldShutDown'>;
 
 export interface BrokerLifecycleOptions {
   readonly metadata: MetadataNode;
@@ -23,7 +23,7 @@ export interface BrokerLifecycleOptions {
    * without heartbeats is fenced.
    */
   readonly controller: Pick<Controller, 'registerBroker'> & {
-    brokerHeartbeat(request: BrokerHeartbeatRequest): Promise<HeartbeatAnswer>;
+    brokerHeartbeat(request: BrokerHeartbeatRequest): Promise<HeartbeatResult>;
   };
   /** `broker.heartbeat.interval.ms`. */
   readonly heartbeatIntervalMs: number;
@@ -121,14 +121,14 @@ export class BrokerLifecycle {
   async unfence(): Promise<void> {
     const { metadata } = this.#options;
     this.#wantFence = false;
-    while ((await this.#answer()).isFenced) await this.#pause();
+    while ((await this.#response()).isFenced) await this.#pause();
     await metadata.applied(({ brokers }) => brokers.get(metadata.nodeId)?.fenced !== true);
   }
 
   /** Resolves when the controller knows the log dirs that failed since the broker registered. */
   async reportOfflineDirectories(logDirs: readonly string[]): Promise<void> {
     this.#offlineDirectories = logDirs.flatMap((path) => this.#options.metadata.directoryIds.get(path) ?? []);
-    await this.#answer();
+    await this.#response();
   }
 
   /**
@@ -227,7 +227,7 @@ export class BrokerLifecycle {
   }
 
   /** The answer to a heartbeat, after any number of attempts while there is no controller. */
-  async #answer(): Promise<HeartbeatAnswer> {
+  async #response(): Promise<HeartbeatResult> {
     for (;;) {
       try {
         return await this.#beat();
@@ -237,7 +237,7 @@ export class BrokerLifecycle {
     }
   }
 
-  #beat(): Promise<HeartbeatAnswer> {
+  #beat(): Promise<HeartbeatResult> {
     const beat = this.#last.then(() => this.#send());
     this.#last = beat.catch(() => {});
     return beat;
@@ -248,7 +248,7 @@ export class BrokerLifecycle {
     return Array.from(metadata.directoryIds).flatMap(([logDir, id]) => (isCordoned(logDir) ? [id] : []));
   }
 
-  async #send(): Promise<HeartbeatAnswer> {
+  async #send(): Promise<HeartbeatResult> {
     const { metadata, controller } = this.#options;
     const { offset, features } = metadata.appliedImage();
     const knowsCordons = (features.get(METADATA_VERSION) ?? 0) >= MetadataVersion.CORDONED_DIRECTORIES;

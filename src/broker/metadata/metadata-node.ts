@@ -88,7 +88,7 @@ interface Parts {
 }
 
 /** An election takes less than this, so it is time to say why a start does not go on. */
-const PATIENCE_MS = 5000;
+const TIMEOUT_MS = 5000;
 
 export class MetadataNode {
   readonly nodeId: number;
@@ -222,7 +222,7 @@ export class MetadataNode {
 
   /** Logs why there is no leader, when that takes longer than an election. */
   #explainWait({ clock, logger, quorum }: MetadataNodeOptions): void {
-    const patience = clock.after(PATIENCE_MS, () => {
+    const patience = clock.after(TIMEOUT_MS, () => {
       const reason = this.quorum.leaderId >= 0 ? undefined : whyNoLeader(this.quorum, quorum?.bootstrap ?? []);
       if (reason !== undefined) logger.warn({}, `there is no active controller: ${reason}`);
     });

@@ -184,7 +184,7 @@ export class QuorumController implements Controller {
     const fencing = silent.map(({ id, epoch }) =>
       this.write((state) => {
         this.#options.logger.warn({ brokerId: id, brokerEpoch: epoch }, 'a broker is fenced: its session timed out');
-        return { records: fenceBroker(state, this.#options.config, id), answer: null, writing: APART };
+        return { records: fenceBroker(state, this.#options.config, id), response: null, writing: APART };
       }),
     );
     await Promise.all(fencing);
@@ -206,11 +206,11 @@ export class QuorumController implements Controller {
     await this.write((state) => {
       const broker = state.brokers.get(brokerId);
       const isBack = broker?.incarnationId !== before.incarnationId || this.#sessions.isConnected(brokerId);
-      if (isBack) return { records: [], answer: null };
+      if (isBack) return { records: [], response: null };
       this.#sessions.end(brokerId);
-      if (broker.fenced) return { records: [], answer: null };
+      if (broker.fenced) return { records: [], response: null };
       this.#options.logger.warn({ brokerId, brokerEpoch: broker.epoch }, 'a broker is fenced: its process has ended');
-      return { records: fenceBroker(state, this.#options.config, brokerId), answer: null, writing: APART };
+      return { records: fenceBroker(state, this.#options.config, brokerId), response: null, writing: APART };
     });
   }
 
@@ -222,14 +222,14 @@ export class QuorumController implements Controller {
   async #expireTokens(): Promise<void> {
     const nowMs = this.#options.clock.now();
     if (expiredTokens(this.#state, nowMs).length === 0) return;
-    await this.write((state) => ({ records: expiredTokens(state, nowMs), answer: null, writing: WHOLE }));
+    await this.write((state) => ({ records: expiredTokens(state, nowMs), response: null, writing: WHOLE }));
   }
 
   async #writeNoOp(): Promise<void> {
     const wasIdle = this.#isIdle;
     this.#isIdle = true;
     if (!wasIdle) return;
-    await this.write((state) => ({ records: [new RecordWriter(state).write('NoOpRecord', {})], answer: null }));
+    await this.write((state) => ({ records: [new RecordWriter(state).write('NoOpRecord', {})], response: null }));
     this.#isIdle = true;
   }
 
@@ -239,7 +239,7 @@ export class QuorumController implements Controller {
       const { nodeId, kraftVersion, voters } = this.#raft;
       const staticVoterIds = kraftVersion === 0 ? voters.map(({ voterId }) => voterId) : [];
       const decision = updateFeatures(state, { nodeId, kraftVersion, staticVoterIds, minInsyncReplicas }, updates);
-      if (decision.answer.upgradesQuorum) this.#raft.upgradeVersion();
+      if (decision.response.upgradesQuorum) this.#raft.upgradeVersion();
       return decision;
     });
     if (this.#isActive) {
@@ -290,11 +290,11 @@ export class QuorumController implements Controller {
         shutdownOffset: this.#sessions.shutdownOffset(brokerId),
         lowestActiveOffset: this.#lowestActiveOffset(),
       });
-      const { answer, records } = decision;
-      if (answer.shouldShutDown) {
+      const { response, records } = decision;
+      if (response.shouldShutDown) {
         this.#sessions.end(brokerId);
       } else {
-        this.#sessions.heardOf(brokerId, currentMetadataOffset, answer, nextOffset + records.length - 1);
+        this.#sessions.heardOf(brokerId, currentMetadataOffset, response, nextOffset + records.length - 1);
         if (connection !== undefined) this.#sessions.connected(brokerId, connection);
       }
       return decision;
@@ -326,14 +326,14 @@ export class QuorumController implements Controller {
   async write<T>(decide: (state: MetadataImage, ports: DecisionPorts) => Decision<T>): Promise<T> {
     if (!this.#isActive || !this.#raft.isLeader)
       throw new KafkaError('NOT_CONTROLLER', 'this node is not the active controller');
-    const { records, answer, writing = OF_A_USER } = decide(this.#state, this.#options);
+    const { records, response, writing = OF_A_USER } = decide(this.#state, this.#options);
     if (records.length > writing.maxRecords) {
       throw new KafkaError('POLICY_VIOLATION', 'Unable to perform excessively large batch operation.');
     }
     this.#append(records, writing);
     // Wait even without records, since the answer may depend on uncommitted ones.
     await this.#raft.committed();
-    return answer;
+    return response;
   }
 
   #append(decided: readonly MetadataRecord[], { isAtomic }: Writing = WHOLE): void {

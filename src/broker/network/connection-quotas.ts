@@ -28,8 +28,8 @@ export interface ConnectionQuotasOptions {
 }
 
 /** Connections that wait keep a file descriptor each. Beyond this number they are closed at once. */
-const MOST_WAITING = 1024;
-/** The share of a lone address is `MOST_WAITING`. */
+const MAX_WAITING = 1024;
+/** The share of a lone address is `MAX_WAITING`. */
 const LINE_CAPACITY = 1280;
 
 interface Listener {
@@ -131,7 +131,7 @@ export class ConnectionQuotas {
       // One address must not use up the rate of the others. The wait slows down its next attempt.
       this.#record(listener, -1);
       const refuse = (): void => connection.refuse('the connection_creation_rate of its address is exceeded');
-      if (this.#held.size >= MOST_WAITING) refuse();
+      if (this.#held.size >= MAX_WAITING) refuse();
       else this.#hold(connection, listener, throttleMs, refuse);
       return;
     }

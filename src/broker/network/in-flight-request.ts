@@ -1,30 +1,30 @@
-import type { AnswerTurn, FrameAnswer } from '../../common/net/connection.ts';
+import type { FrameResponse, ResponseTurn } from '../../common/net/connection.ts';
 
 /** The connection's side of its requests. */
 export interface InFlightRequests {
-  /** As `AnswerTurn.takesFiles`. */
+  /** As `ResponseTurn.takesFiles`. */
   readonly takesFiles: boolean;
   /** Whether all earlier requests were answered, and the client has taken enough of the answers. */
   hasTurn(request: InFlightRequest): boolean;
   /** A request waits for its turn. Call `InFlightRequest.come` when it is there. */
   awaited(): void;
-  /** As `AnswerTurn.pause`. */
+  /** As `ResponseTurn.pause`. */
   pause(request: InFlightRequest, ms: number): void;
   /** The request was answered. */
-  answered(request: InFlightRequest, answer: FrameAnswer): void;
+  responded(request: InFlightRequest, response: FrameResponse): void;
   /** The request failed. The connection will be closed. */
   failed(request: InFlightRequest, error: unknown): void;
 }
 
 /** The result of a request: an answer and its size, or the error that closes the connection. */
 export interface Outcome {
-  readonly answer: FrameAnswer;
+  readonly response: FrameResponse;
   readonly bytes: number;
   readonly failure: { readonly error: unknown } | null;
 }
 
 /** A request from its start until its answer is sent, in the order of answers. Receives the handler's result. */
-export class InFlightRequest implements AnswerTurn {
+export class InFlightRequest implements ResponseTurn {
   readonly frameBytes: number;
   readonly overdraftBytes: number;
   readonly #requests: InFlightRequests;
@@ -65,8 +65,8 @@ export class InFlightRequest implements AnswerTurn {
     this.#requests.pause(this, ms);
   }
 
-  resolved(answer: FrameAnswer): void {
-    this.#requests.answered(this, answer);
+  resolved(response: FrameResponse): void {
+    this.#requests.responded(this, response);
   }
 
   rejected(error: unknown): void {

@@ -2,15 +2,15 @@ import { SIZE_BYTES } from '../../../protocol/wire/frame-splitter.ts';
 import { writeInt32 } from '../../../protocol/wire/integers.ts';
 import type { MessagePart } from '../../../protocol/wire/message-part.ts';
 import { Ring } from '../../common/collections/ring.ts';
-import type { FrameAnswer } from '../../common/net/connection.ts';
+import type { FrameResponse } from '../../common/net/connection.ts';
 import type { InFlightRequest } from './in-flight-request.ts';
 
 /** Smaller buffers are copied together, which is cheaper than more entries in the vectored write. */
 const COPY_BELOW_BYTES = 4096;
-const LARGEST_ANSWER_BYTES = 2 ** 31 - 1;
+const MAX_RESPONSE_BYTES = 2 ** 31 - 1;
 
 /** Keeps a connection's answers in the order of its requests, and prepares them for the socket. */
-export class AnswerQueue {
+export class ResponseQueue {
   /** Not a linked list: in V8, a finished request in the old generation would keep all later ones alive. */
   readonly #requests = new Ring<InFlightRequest>();
   /** Answers whose turn has come. */
@@ -53,46 +53,46 @@ export class AnswerQueue {
     this.#requests.push(request);
   }
 
-  settle(request: InFlightRequest, answer: FrameAnswer): void {
-    const bytes = sizeOf(answer);
-    request.outcome = { answer, bytes, failure: null };
+  settle(request: InFlightRequest, response: FrameResponse): void {
+    const bytes = sizeOf(response);
+    request.outcome = { response, bytes, failure: null };
     this.#waitingBytes += bytes;
     if (request === this.next) this.#advance();
   }
 
   fail(request: InFlightRequest, error: unknown): void {
     this.#hasFailed = true;
-    request.outcome = { answer: null, bytes: 0, failure: { error } };
+    request.outcome = { response: null, bytes: 0, failure: { error } };
     if (request === this.next) this.#advance();
   }
 
   #advance(): void {
     for (let request = this.next; request?.outcome && this.#error === null; request = this.next) {
       this.#requests.shift();
-      const { answer, bytes, failure } = request.outcome;
+      const { response, bytes, failure } = request.outcome;
       if (failure !== null) {
         this.#error = failure;
         request.gone();
       } else {
         this.#waitingBytes -= bytes;
-        this.#makeReady(answer, bytes, request);
+        this.#makeReady(response, bytes, request);
       }
     }
   }
 
-  #makeReady(answer: FrameAnswer, bytes: number, request: InFlightRequest): void {
-    if (answer === null || this.#error !== null) {
+  #makeReady(response: FrameResponse, bytes: number, request: InFlightRequest): void {
+    if (response === null || this.#error !== null) {
       request.gone();
       return;
     }
-    if (bytes > LARGEST_ANSWER_BYTES) {
+    if (bytes > MAX_RESPONSE_BYTES) {
       this.#error = {
-        error: new RangeError(`the response has ${bytes} bytes, which exceeds the limit of ${LARGEST_ANSWER_BYTES}`),
+        error: new RangeError(`the response has ${bytes} bytes, which exceeds the limit of ${MAX_RESPONSE_BYTES}`),
       };
       request.gone();
       return;
     }
-    this.#ready.push(answer);
+    this.#ready.push(response);
     this.#readyBytes += bytes;
     if (request.isWatched) this.#watched.push(request);
   }
@@ -100,18 +100,18 @@ export class AnswerQueue {
   /** Returns all answers whose turn has come, with their sizes, in few parts. */
   takeReady(): MessagePart[] {
     let smallBytes = 0;
-    for (const answer of this.#ready) {
+    for (const response of this.#ready) {
       smallBytes += SIZE_BYTES;
-      for (const part of answer) if (isSmall(part)) smallBytes += part.length;
+      for (const part of response) if (isSmall(part)) smallBytes += part.length;
     }
     const small = Buffer.allocUnsafe(smallBytes);
     const parts: MessagePart[] = [];
     let start = 0;
     let at = 0;
-    for (const answer of this.#ready) {
-      writeInt32(small, lengthOf(answer), at);
+    for (const response of this.#ready) {
+      writeInt32(small, lengthOf(response), at);
       at += SIZE_BYTES;
-      for (const part of answer) {
+      for (const part of response) {
         if (isSmall(part)) {
           small.set(part, at);
           at += part.length;
@@ -148,12 +148,12 @@ function isSmall(part: MessagePart): part is Buffer {
   return part.length < COPY_BELOW_BYTES && Buffer.isBuffer(part);
 }
 
-function sizeOf(answer: FrameAnswer): number {
-  return answer === null ? 0 : lengthOf(answer);
+function sizeOf(response: FrameResponse): number {
+  return response === null ? 0 : lengthOf(response);
 }
 
-function lengthOf(answer: readonly MessagePart[]): number {
+function lengthOf(response: readonly MessagePart[]): number {
   let bytes = 0;
-  for (const part of answer) bytes += part.length;
+  for (const part of response) bytes += part.length;
   return bytes;
 }

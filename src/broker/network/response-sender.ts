@@ -1,17 +1,17 @@
 import type { MessagePart } from '../../../protocol/wire/message-part.ts';
-import type { FrameAnswer } from '../../common/net/connection.ts';
+import type { FrameResponse } from '../../common/net/connection.ts';
 import type { Socket } from '../../common/platform/network/network.ts';
 import type { ConnectionPorts } from './connection-ports.ts';
 import { InFlightRequest, type InFlightRequests } from './in-flight-request.ts';
 import { QuotaPause } from './quota-pause.ts';
-import { AnswerQueue } from './response-queue.ts';
-import { AnswerWriter, type WriterListener } from './response-writer.ts';
+import { ResponseQueue } from './response-queue.ts';
+import { ResponseWriter, type WriterListener } from './response-writer.ts';
 
-export interface AnswerSenderListener {
+export interface ResponseSenderListener {
   /** The memory of the request is no longer used. */
   released(request: InFlightRequest): void;
   /** A request was answered while no requests were being started. If it was the last one, its answer was sent. */
-  answered(): void;
+  responded(): void;
   /** Requests may be able to start or to continue. */
   scheduleTurn(): void;
   /** The client has taken all answers. */
@@ -21,12 +21,12 @@ export interface AnswerSenderListener {
 }
 
 /** Sends the answers of a connection in the order of its requests. Limits how many requests are in flight. */
-export class AnswerSender implements InFlightRequests, WriterListener {
-  readonly #queue = new AnswerQueue();
-  readonly #writer: AnswerWriter;
+export class ResponseSender implements InFlightRequests, WriterListener {
+  readonly #queue = new ResponseQueue();
+  readonly #writer: ResponseWriter;
   readonly #pause: QuotaPause;
   readonly #limits: ConnectionPorts['limits'];
-  readonly #listener: AnswerSenderListener;
+  readonly #listener: ResponseSenderListener;
   /** At least the socket's own high-water mark, because it reports `drain` only above that. */
   readonly #highWaterBytes: number;
   #requestCount = 0;
@@ -34,9 +34,9 @@ export class AnswerSender implements InFlightRequests, WriterListener {
   /** `corked`: requests are being started, and their answers are sent together afterwards. */
   #state: 'open' | 'corked' | 'closed' = 'open';
 
-  constructor(socket: Socket, ports: ConnectionPorts, listener: AnswerSenderListener) {
+  constructor(socket: Socket, ports: ConnectionPorts, listener: ResponseSenderListener) {
     const { limits, buffers, scheduler, clock } = ports;
-    this.#writer = new AnswerWriter(socket, buffers, scheduler, this);
+    this.#writer = new ResponseWriter(socket, buffers, scheduler, this);
     this.#pause = new QuotaPause(clock, () => listener.scheduleTurn());
     this.#limits = limits;
     this.#listener = listener;
@@ -138,14 +138,14 @@ export class AnswerSender implements InFlightRequests, WriterListener {
     this.#listener.scheduleTurn();
   }
 
-  answered(request: InFlightRequest, answer: FrameAnswer): void {
+  responded(request: InFlightRequest, response: FrameResponse): void {
     this.#release(request);
     if (this.#state === 'closed') return;
-    this.#queue.settle(request, answer);
+    this.#queue.settle(request, response);
     if (this.#state === 'corked') return;
     // No other answer could be sent with this one, so send it now instead of in the next turn.
     if (this.#requestCount === 0) this.flush();
-    this.#listener.answered();
+    this.#listener.responded();
   }
 
   failed(request: InFlightRequest, error: unknown): void {

@@ -30,7 +30,7 @@ interface Waiting {
   readonly whenSent: (() => void) | undefined;
 }
 
-export class AnswerWriter {
+export class ResponseWriter {
   /** Whether the system can send files to the socket. If not, read the records beforehand. */
   readonly takesFiles: boolean;
   readonly #socket: Socket;

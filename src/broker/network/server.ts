@@ -51,7 +51,7 @@ export class ListenError extends Error {
  */
 const READ_BUFFER_BYTES = 512 * 1024;
 /** The minimum interval between checks for idle connections. */
-const SHORTEST_IDLE_CHECK_MS = 10;
+const MIN_IDLE_CHECK_MS = 10;
 /** A free port of `localhost`'s first address may be in use on its second one. Then another port is tried. */
 const PORT_ATTEMPTS = 10;
 /** Errors for addresses that a name resolves to but no interface has, such as `::1` in a container without IPv6. */
@@ -377,7 +377,7 @@ export class SocketServer {
     for (const { idleSinceMs } of this.#connections) {
       if (idleSinceMs !== undefined && idleSinceMs < oldest) oldest = idleSinceMs;
     }
-    const delayMs = Math.max(oldest + maxIdleMs - now, SHORTEST_IDLE_CHECK_MS);
+    const delayMs = Math.max(oldest + maxIdleMs - now, MIN_IDLE_CHECK_MS);
     this.#idleTimer?.cancel();
     this.#idleTimer = clock.after(delayMs, () => {
       this.#closeIdle(maxIdleMs);

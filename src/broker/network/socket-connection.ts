@@ -13,7 +13,7 @@ import type { ConnectionPorts } from './connection-ports.ts';
 import { assertConnectionTransition, type ConnectionState } from './connection-states.ts';
 import type { InFlightRequest } from './in-flight-request.ts';
 import { RequestReader, type RequestReaderListener } from './request-reader.ts';
-import { AnswerSender, type AnswerSenderListener } from './response-sender.ts';
+import { ResponseSender, type ResponseSenderListener } from './response-sender.ts';
 
 /** How long a closing connection may take to send its last answers. */
 const CLOSE_MS = 5_000;
@@ -21,7 +21,7 @@ const CLOSE_MS = 5_000;
 const LINGER_MS = 1_000;
 
 /** The connection of a client: passes its requests from `RequestReader` to the handler, and closes. */
-export class SocketConnection implements Connection, RequestReaderListener, AnswerSenderListener {
+export class SocketConnection implements Connection, RequestReaderListener, ResponseSenderListener {
   readonly id: string;
   readonly listenerName: string;
   readonly securityProtocol: SecurityProtocol;
@@ -35,7 +35,7 @@ export class SocketConnection implements Connection, RequestReaderListener, Answ
   readonly #ports: ConnectionPorts;
   readonly #reader: RequestReader;
   readonly #socket: Socket;
-  readonly #sender: AnswerSender;
+  readonly #sender: ResponseSender;
   readonly #closeCallbacks = new Set<() => void>();
   #state: ConnectionState = 'open';
   #lastActiveMs: number;
@@ -56,7 +56,7 @@ export class SocketConnection implements Connection, RequestReaderListener, Answ
     this.#reader = new RequestReader(open, listener, ports, this);
     const { socket } = this.#reader;
     this.#socket = socket;
-    this.#sender = new AnswerSender(socket, ports, this);
+    this.#sender = new ResponseSender(socket, ports, this);
     this.listenerName = listener.name;
     this.securityProtocol = listener.securityProtocol;
     this.isPrivileged = listener.isPrivileged === true;
@@ -173,22 +173,22 @@ export class SocketConnection implements Connection, RequestReaderListener, Answ
   /** Returns whether the handler continues in a microtask. */
   #start(frame: Buffer): boolean {
     const request = this.#sender.add(SIZE_BYTES + frame.length, this.#reader.takeOverdraft());
-    let answer: ReturnType<FrameHandler>;
+    let response: ReturnType<FrameHandler>;
     try {
-      answer = this.#ports.handler(frame, this, request);
+      response = this.#ports.handler(frame, this, request);
     } catch (error) {
       request.rejected(error);
       return false;
     }
-    if (!isPromise(answer)) {
-      request.resolved(answer);
+    if (!isPromise(response)) {
+      request.resolved(response);
       return false;
     }
-    answer.then(
+    response.then(
       (value) => request.resolved(value),
       (error) => request.rejected(error),
     );
-    return answer instanceof Promise;
+    return response instanceof Promise;
   }
 
   /** Starts the remaining requests after other connections had their turn. */
@@ -223,7 +223,7 @@ export class SocketConnection implements Connection, RequestReaderListener, Answ
     this.#reader.release(frameBytes, overdraftBytes);
   }
 
-  answered(): void {
+  responded(): void {
     if (this.#sender.isIdle) {
       this.#lastActiveMs = this.#ports.clock.monotonic();
       // While the connection is read, all complete requests have started, so there is nothing else to do.

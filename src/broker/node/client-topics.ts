@@ -73,8 +73,8 @@ export class ClientTopics implements ClientTopicCreation {
   async #send(topics: readonly CreatableTopic[], context: RequestContext): Promise<FailedCreation[]> {
     try {
       const asClient = contextWithin(context, { apiVersion: VERSION });
-      const answer = await this.#controller.forward(CREATE_TOPICS, { topics, timeoutMs: TIMEOUT_MS }, asClient);
-      return answer.topics
+      const response = await this.#controller.forward(CREATE_TOPICS, { topics, timeoutMs: TIMEOUT_MS }, asClient);
+      return response.topics
         .filter(({ errorCode }) => errorCode !== ErrorCode.NONE && errorCode !== ErrorCode.TOPIC_ALREADY_EXISTS)
         .map(({ name, errorCode, errorMessage }) => ({ name, message: errorMessage || errorName(errorCode) }));
     } catch (failure) {

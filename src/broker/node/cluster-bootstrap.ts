@@ -28,7 +28,7 @@ const DESCRIBE_QUORUM = [describeQuorumRequest, describeQuorumResponse] as const
 export const CONTROLLERS = 2;
 export const RETRY_MS = 500;
 /** Most clusters are started all at once, so the first attempts may fail. */
-const PATIENCE_MS = 5000;
+const TIMEOUT_MS = 5000;
 
 export interface NewController {
   readonly key: ReplicaKey;
@@ -41,7 +41,7 @@ export interface NewController {
   readonly listenerName: string;
 }
 
-export interface FoundingPorts {
+export interface ClusterBootstrapPorts {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
@@ -49,7 +49,7 @@ export interface FoundingPorts {
   readonly signal: AbortSignal;
   readonly connect: (address: Address) => Promise<BrokerLink>;
   /** Begins to answer the questions of other new controllers. Returns a function that ends it. */
-  readonly answer: (self: QuorumDescription, clusterId: string) => Promise<() => void>;
+  readonly response: (self: QuorumDescription, clusterId: string) => Promise<() => void>;
 }
 
 /** A controller that belongs to no cluster yet. */
@@ -68,12 +68,12 @@ interface Member {
   readonly voters: Voters;
 }
 
-export async function foundOrJoin(node: NewController, ports: FoundingPorts): Promise<FirstStart> {
+export async function foundOrJoin(node: NewController, ports: ClusterBootstrapPorts): Promise<FirstStart> {
   const { clock, logger, signal } = ports;
   const names = node.list.map(nameOf).join(', ');
   logger.info({}, `this node is new: it joins the cluster of the controllers at ${names}, or founds one with them`);
-  const patientUntilMs = clock.monotonic() + PATIENCE_MS;
-  const endAnswers = await ports.answer(describeNewController(node), node.clusterId ?? '');
+  const patientUntilMs = clock.monotonic() + TIMEOUT_MS;
+  const endResponses = await ports.response(describeNewController(node), node.clusterId ?? '');
   let said = '';
   try {
     for (;;) {
@@ -91,7 +91,7 @@ export async function foundOrJoin(node: NewController, ports: FoundingPorts): Pr
       signal.throwIfAborted();
     }
   } finally {
-    endAnswers();
+    endResponses();
   }
 }
 
@@ -146,7 +146,10 @@ function join({ clusterId, key }: NewController, member: Member): FirstStart | s
 }
 
 /** Undefined if the controller does not answer yet. */
-async function ask(at: ControllerAddress, connect: FoundingPorts['connect']): Promise<Newcomer | Member | undefined> {
+async function ask(
+  at: ControllerAddress,
+  connect: ClusterBootstrapPorts['connect'],
+): Promise<Newcomer | Member | undefined> {
   try {
     const link = await connect(at);
     try {

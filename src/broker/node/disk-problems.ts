@@ -1,8 +1,8 @@
 /** Why a node that runs does only a part of its work. The sentences name no paths, because `/health` needs no login. */
-import type { DiskRoom } from '../log/directories/disk-space.ts';
+import type { DiskSpace } from '../log/directories/disk-space.ts';
 import type { LogManager } from '../log/directories/log-manager.ts';
 
-type Rooms = ReadonlyMap<string, Pick<DiskRoom, 'isFull'>>;
+type Rooms = ReadonlyMap<string, Pick<DiskSpace, 'isFull'>>;
 
 export function brokerDiskProblems(rooms: Rooms, logs: Pick<LogManager, 'directories'>): string[] {
   const problems: string[] = [];

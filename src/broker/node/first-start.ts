@@ -12,9 +12,15 @@ import type { BrokerConfig } from '../config/broker-config.ts';
 import { doubtAboutAlone, whyNotAlone } from '../config/lonely-node.ts';
 import type { ControllerAddress, StaticVoter } from '../config/quorum-config.ts';
 import type { FirstStart, NewDirectory } from '../metadata/directories/data-directories.ts';
-import { CONTROLLERS, DESCRIBE_CLUSTER, type FoundingPorts, foundOrJoin, RETRY_MS } from './cluster-bootstrap.ts';
+import {
+  type ClusterBootstrapPorts,
+  CONTROLLERS,
+  DESCRIBE_CLUSTER,
+  foundOrJoin,
+  RETRY_MS,
+} from './cluster-bootstrap.ts';
 
-export interface FirstStartPorts extends FoundingPorts {
+export interface FirstStartPorts extends ClusterBootstrapPorts {
   readonly network: Network;
 }
 

@@ -108,8 +108,8 @@ export class LogDirs {
 
   /** Stores a replica's dir in the metadata. Rejects on failure, unless the topic was deleted meanwhile. */
   async assign(replica: ReplicaAssignment): Promise<void> {
-    const [answer] = await this.#assign([replica]);
-    const error = answer?.error ?? null;
+    const [response] = await this.#assign([replica]);
+    const error = response?.error ?? null;
     if (error !== null && error.error !== 'UNKNOWN_TOPIC_ID') throw error;
   }
 

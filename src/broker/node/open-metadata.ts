@@ -34,7 +34,7 @@ export function openMetadata(
   { config, view, loggers, fs, clock, random, network, nodeConnections, onFatal }: BrokerPorts,
   logDirs: readonly string[],
   bound: readonly BoundListener[],
-  { signal, answer }: Pick<FirstStartPorts, 'signal' | 'answer'>,
+  { signal, response }: Pick<FirstStartPorts, 'signal' | 'response'>,
 ): Promise<MetadataNode> {
   const { nodeId, metadataLogDir, clusterId, quorumVoters, quorumBootstrapServers } = config;
   const listenerName = config.controllerListenerNames[0] ?? '';
@@ -66,7 +66,7 @@ export function openMetadata(
     controllerEndpoints: endpoints,
     ...(clusterId === null ? {} : { clusterId }),
     firstStart: (directory) =>
-      firstStart(directory, config, endpoints, { clock, random, network, logger, signal, connect, answer }),
+      firstStart(directory, config, endpoints, { clock, random, network, logger, signal, connect, response }),
     config: view.controllerConfig,
     raftConfig: raftConfig(config),
     snapshotConfig: snapshotConfig(config),

@@ -24,7 +24,7 @@ import { CERTIFICATE_REPORT } from '../config/certificate-report.ts';
 import { rootLogLevel } from '../config/log-level.ts';
 import { authorizerConfig } from '../config/security/authorizer-config.ts';
 import { lockDirectories } from '../log/directories/directory-lock.ts';
-import { DiskRoom } from '../log/directories/disk-space.ts';
+import { DiskSpace } from '../log/directories/disk-space.ts';
 import { refuseForeignContent } from '../metadata/directories/foreign-content.ts';
 import type { MetadataImage } from '../metadata/image/image.ts';
 import { securityRecords } from '../metadata/image/security-records.ts';
@@ -139,7 +139,7 @@ export async function openNode(
   const loopWatch = watchesLoop ? new LoopWatch(clock, stats, loggers.named('samsa.request')) : null;
   running.add('watch of the event loop', () => loopWatch?.close());
   const scheduler = new Scheduler(clock, (nowMs) => loopWatch?.turn(nowMs));
-  const rooms = new Map<string, DiskRoom>();
+  const rooms = new Map<string, DiskSpace>();
   const ports: BrokerPorts = {
     config,
     view,
@@ -172,7 +172,7 @@ export async function openNode(
     handler: (frame, connection, turn) =>
       (connection.isPrivileged ? controllerDispatcher : clientDispatcher).dispatch(frame, connection, turn),
     limits: netLimits(config),
-    maxDescriptors: fs.mostDescriptors,
+    maxDescriptors: fs.maxDescriptors,
     addressThrottleMs: (ip) => quotas.connectionThrottleMs(ip),
     logger: loggers.named('samsa.network'),
     whereHttpIs: whereHttpIs(config),
@@ -185,14 +185,14 @@ export async function openNode(
   const usableDirs = usableLogDirs(config, locked.failed, logger);
   const roomOptions = { fs, clock, reserveBytes: config.samsaLogDirReserveBytes, logger: loggers.named('samsa.log') };
   for (const directory of new Set([...usableDirs, config.metadataLogDir])) {
-    rooms.set(directory, await DiskRoom.open(directory, roomOptions));
+    rooms.set(directory, await DiskSpace.open(directory, roomOptions));
   }
   const boundListeners = await sockets.start();
   running.add('sockets', () => sockets.stop(0));
   const beforeMetadata = { config, clock, scheduler, sandbox, network, buffers, view, loggers };
   const metadata = await openMetadata(ports, usableDirs, boundListeners, {
     signal,
-    answer: async (self, clusterId) => {
+    response: async (self, clusterId) => {
       controllerDispatcher.early = await newControllerApis(beforeMetadata, { stats, tls, random }, self, clusterId);
       return () => {
         controllerDispatcher.early = undefined;

@@ -1,7 +1,7 @@
 /** Connects tiered storage with the other parts of the broker. Its code is loaded only if the broker has a store. */
 import { ConfigError } from '../../common/config/config-error.ts';
 import { REMOTE_METADATA_TOPIC } from '../config/system-topics.ts';
-import { MOST_FAILING_TOPICS, TIER_REPORT, type TierReport } from '../config/tier-report.ts';
+import { MAX_FAILING_TOPICS, TIER_REPORT, type TierReport } from '../config/tier-report.ts';
 import { hasRemoteStorage } from '../config/tiered-storage.ts';
 import { ConfigResource, configResource, type MetadataDelta } from '../metadata/image/image.ts';
 import type { MetadataNode } from '../metadata/metadata-node.ts';
@@ -64,7 +64,7 @@ const NO_STORE =
 function reportWithoutStore(replicas: Pick<ReplicaManager, 'all'>, sinceMs: number): TierReport | null {
   const tiered = [...replicas.all()].filter(({ log }) => log.config.tiering !== null);
   if (tiered.length === 0) return null;
-  const topics = [...new Set(tiered.map(({ topicPartition }) => topicPartition.topic))].slice(0, MOST_FAILING_TOPICS);
+  const topics = [...new Set(tiered.map(({ topicPartition }) => topicPartition.topic))].slice(0, MAX_FAILING_TOPICS);
   const failure = { partitions: tiered.length, topics, sinceMs, reason: NO_STORE, waitingBytes: 0 };
   return { remoteBytes: [], failure };
 }

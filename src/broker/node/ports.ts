@@ -8,7 +8,7 @@ import type { Random } from '../../common/platform/random.ts';
 import type { Executor } from '../../common/platform/workers/executor.ts';
 import type { Sandbox } from '../../common/platform/workers/sandbox.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
-import type { DiskRoom } from '../log/directories/disk-space.ts';
+import type { DiskSpace } from '../log/directories/disk-space.ts';
 import type { ConfigView } from './config/config-view.ts';
 import type { NodeConnections } from './peers/node-connections.ts';
 
@@ -21,7 +21,7 @@ export interface BrokerPorts {
   readonly loggers: LoggerLevels;
   readonly fs: FileSystem;
   /** The free space of each usable log dir and of the metadata's dir, by path. */
-  readonly rooms: ReadonlyMap<string, DiskRoom>;
+  readonly rooms: ReadonlyMap<string, DiskSpace>;
   readonly clock: Clock;
   readonly scheduler: Scheduler;
   readonly random: Random;

@@ -46,9 +46,9 @@ export function openFetchers(
       replicaId: nodeId,
       topics: [{ topic, partitions: [{ partition, currentLeaderEpoch, leaderEpoch }] }],
     };
-    const answer = (await brokerClient.send(leaderId, END_OF_EPOCH, request)).topics[0]!.partitions[0]!;
-    if (answer.errorCode === 0) return answer;
-    throw new KafkaError(errorName(answer.errorCode), `OffsetForLeaderEpoch for ${of.name} failed at its leader`);
+    const response = (await brokerClient.send(leaderId, END_OF_EPOCH, request)).topics[0]!.partitions[0]!;
+    if (response.errorCode === 0) return response;
+    throw new KafkaError(errorName(response.errorCode), `OffsetForLeaderEpoch for ${of.name} failed at its leader`);
   };
   return new Fetchers({
     replicas,

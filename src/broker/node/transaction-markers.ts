@@ -15,9 +15,9 @@ export function markerChannel(brokerClient: BrokerClient, image: () => MetadataI
     async write(brokerId, { committed, partitions, ...marker }: TransactionMarker): Promise<MarkerErrors> {
       const topics = byTopic(partitions).map(([name, partitionIndexes]) => ({ name, partitionIndexes }));
       const request = { markers: [{ ...marker, transactionResult: committed, topics }] };
-      const answer = await brokerClient.send(brokerId, WRITE_TXN_MARKERS, request);
+      const response = await brokerClient.send(brokerId, WRITE_TXN_MARKERS, request);
       const codes = new Map<string, number>();
-      for (const { name, partitions: written } of answer.markers[0]?.topics ?? []) {
+      for (const { name, partitions: written } of response.markers[0]?.topics ?? []) {
         for (const { partitionIndex, errorCode } of written) codes.set(`${name}-${partitionIndex}`, errorCode);
       }
       return partitions.map(({ topic, partition }) => errorName(codes.get(`${topic}-${partition}`) ?? -1));

@@ -62,7 +62,7 @@ export class KRaftNode {
   #knownLeaderId = -1;
   #idle: (() => void)[] = [];
   /** Rejects the pending promises of `#alone`. After a failure the outbox is not sent any more. */
-  readonly #unanswered = new Set<(failure: Error) => void>();
+  readonly #pending = new Set<(failure: Error) => void>();
 
   private constructor(options: KRaftNodeOptions, core: RaftCore) {
     this.#options = options;
@@ -303,17 +303,17 @@ export class KRaftNode {
         reject(shuttingDown(this.#failure));
         return;
       }
-      this.#unanswered.add(reject);
+      this.#pending.add(reject);
       this.#enqueue(async () => {
         // An invalid request fails for its caller only. The node continues.
         try {
           const result = await work();
           this.#core.outbox.push(() => {
-            this.#unanswered.delete(reject);
+            this.#pending.delete(reject);
             resolve(result);
           });
         } catch (failure) {
-          this.#unanswered.delete(reject);
+          this.#pending.delete(reject);
           reject(failure);
         }
       });
@@ -324,8 +324,8 @@ export class KRaftNode {
     const { parked } = this.#core;
     for (const fetch of parked) fetch.retry();
     parked.clear();
-    for (const reject of this.#unanswered) reject(shuttingDown(failure));
-    this.#unanswered.clear();
+    for (const reject of this.#pending) reject(shuttingDown(failure));
+    this.#pending.clear();
   }
 
   #enqueue(work: Work): void {

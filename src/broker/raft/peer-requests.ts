@@ -45,16 +45,16 @@ export class PeerRequests {
   }
 
   /** Marks the request as answered. Returns false if its answer is no longer expected. */
-  answered(id: number, token: number): boolean {
+  responded(id: number, token: number): boolean {
     const connection = this.#connections.get(id);
     if (connection?.token !== token) return false;
     connection.token = 0;
     return true;
   }
 
-  /** As `answered`, but nothing is sent to the replica for a while. */
+  /** As `responded`, but nothing is sent to the replica for a while. */
   failed(id: number, token: number): boolean {
-    if (!this.answered(id, token)) return false;
+    if (!this.responded(id, token)) return false;
     this.#connections.get(id)!.notBeforeMs = this.#clock.now() + this.#config.retryBackoffMs;
     return true;
   }

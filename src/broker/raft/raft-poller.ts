@@ -206,13 +206,13 @@ export class RaftPoller {
   }
 
   /** Once, since this node tries again every second or two. */
-  #explainFirst({ unanswered }: Votes): void {
-    if (this.#hasExplained || unanswered.length === 0) return;
+  #explainFirst({ pending }: Votes): void {
+    if (this.#hasExplained || pending.length === 0) return;
     this.#hasExplained = true;
-    const voters = unanswered.map(({ voterId }) => voterId);
+    const voters = pending.map(({ voterId }) => voterId);
     const message =
       'this node has no metadata yet: it waits for a leader, or until all voters run and found the cluster';
-    this.#core.options.logger.warn({ unanswered: voters }, message);
+    this.#core.options.logger.warn({ pending: voters }, message);
   }
 
   #pollResigned(state: Resigned): number {
@@ -248,7 +248,7 @@ export class RaftPoller {
     const core = this.#core;
     let nextMs = NEVER;
     const { endOffset, epoch } = core.endOffset;
-    for (const voter of state.votes.unanswered) {
+    for (const voter of state.votes.pending) {
       const request = {
         clusterId: core.options.clusterId,
         voter: voterKey(voter),
@@ -384,7 +384,7 @@ export class RaftPoller {
             if ('leaderEpoch' in response) this.#warnOf(peer, response.error);
             const isExpected =
               response.error === 'NONE'
-                ? this.#peers.answered(peer.id, token)
+                ? this.#peers.responded(peer.id, token)
                 : this.#peers.refused(peer.id, token, api);
             return isExpected ? onResponse(response) : undefined;
           }),

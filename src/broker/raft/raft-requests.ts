@@ -31,7 +31,7 @@ import { isVoter, voterKey } from './voter-set.ts';
  * The number of elections that a replica may have missed. A higher epoch is invalid. Accepting one near 2^31 − 1, the
  * largest in Kafka's messages, would leave no epochs for later elections.
  */
-const MOST_EPOCHS_AHEAD = 1_000_000;
+const MAX_EPOCHS_AHEAD = 1_000_000;
 
 export class RaftRequests {
   readonly #core: RaftCore;
@@ -137,7 +137,7 @@ export class RaftRequests {
     const core = this.#core;
     this.#checkCluster(request);
     const { snapshotId, position } = request;
-    const answer = (error: ErrorName, size = 0, bytes: Buffer = Buffer.alloc(0)): FetchSnapshotResponse => ({
+    const response = (error: ErrorName, size = 0, bytes: Buffer = Buffer.alloc(0)): FetchSnapshotResponse => ({
       ...core.view(error),
       snapshotId,
       size,
@@ -145,15 +145,15 @@ export class RaftRequests {
       bytes,
     });
     const error = this.#refusalOfLeader(request.currentLeaderEpoch);
-    if (error !== undefined) return answer(error);
+    if (error !== undefined) return response(error);
     const { snapshots } = core.options;
-    if (!snapshots.ids.some((id) => sameSnapshot(id, snapshotId))) return answer('SNAPSHOT_NOT_FOUND');
+    if (!snapshots.ids.some((id) => sameSnapshot(id, snapshotId))) return response('SNAPSHOT_NOT_FOUND');
     const size = await snapshots.size(snapshotId);
-    if (position < 0 || position >= size) return answer('POSITION_OUT_OF_RANGE');
+    if (position < 0 || position >= size) return response('POSITION_OUT_OF_RANGE');
     const { state } = core;
     if (state.name === 'leader') state.progress.heardFrom(request.replica, core.nowMs, core.voters);
     const length = Math.min(request.maxBytes, core.options.config.fetchSnapshotMaxBytes, size - position);
-    return answer('NONE', size, await snapshots.read(snapshotId, position, Math.max(length, 0)));
+    return response('NONE', size, await snapshots.read(snapshotId, position, Math.max(length, 0)));
   }
 
   describeQuorum(): QuorumDescription {
@@ -269,7 +269,7 @@ export class RaftRequests {
 
   #refusalToVoter(remoteId: number, epoch: number): ErrorName | undefined {
     if (epoch < this.#core.epoch) return 'FENCED_LEADER_EPOCH';
-    if (remoteId < 0 || epoch - this.#core.epoch > MOST_EPOCHS_AHEAD) return 'INVALID_REQUEST';
+    if (remoteId < 0 || epoch - this.#core.epoch > MAX_EPOCHS_AHEAD) return 'INVALID_REQUEST';
     return undefined;
   }
 

@@ -48,10 +48,10 @@ export class VoterChanges {
       const refusal = this.#wrongCluster(request) ?? this.#notLeading();
       if (refusal !== undefined) return refusal;
       if (voter.directoryId === NO_DIRECTORY || voter.id < 0) {
-        return answer('INVALID_REQUEST', "Add voter request didn't include a valid voter");
+        return response('INVALID_REQUEST', "Add voter request didn't include a valid voter");
       }
       if (!endpoints.some(({ name }) => name === this.#listenerName)) {
-        return answer(
+        return response(
           'INVALID_REQUEST',
           `Add voter request didn't include the endpoint (${describeEndpoints(endpoints)}) for the default listener ` +
             `ListenerName(${this.#listenerName})`,
@@ -62,7 +62,7 @@ export class VoterChanges {
       const { voters } = this.#core;
       if (voterWithId(voters, voter.id) !== undefined) {
         const message = `The voter id for ${describeReplica(voter)} is already part of the set of voters ${describeVoters(voters)}.`;
-        return answer('DUPLICATE_VOTER', message);
+        return response('DUPLICATE_VOTER', message);
       }
       this.#under = this.#leader();
       return this.#under!;
@@ -84,18 +84,18 @@ export class VoterChanges {
       versions = { error: (failure as KafkaError).error, kraftVersions: undefined };
     }
     if (versions.error !== 'NONE') {
-      return answer(
+      return response(
         'REQUEST_TIMED_OUT',
         `Aborted add voter operation for since API_VERSIONS returned an error ${versions.error}`,
       );
     }
     const { kraftVersions } = versions;
     const appended = await this.#alone((): VoterChangeResponse | Appended => {
-      if (core.state !== term) return answer('NOT_LEADER_OR_FOLLOWER', null);
+      if (core.state !== term) return response('NOT_LEADER_OR_FOLLOWER', null);
       const level = core.history.kraftVersion;
       if (kraftVersions === undefined || kraftVersions.minVersion > level || kraftVersions.maxVersion < level) {
         const { minVersion, maxVersion } = kraftVersions ?? { minVersion: 0, maxVersion: 0 };
-        return answer(
+        return response(
           'INVALID_REQUEST',
           `Aborted add voter operation for ${describeReplica(voter)} since the ${KRAFT_VERSION} range ` +
             `(min: ${minVersion}, max: ${maxVersion}) doesn't support the finalized version ${level}`,
@@ -103,7 +103,7 @@ export class VoterChanges {
       }
       if (!term.progress.isCaughtUp(voter, core.nowMs)) {
         const message = `Aborted add voter operation for ${describeReplica(voter)} since it is lagging behind`;
-        return answer('REQUEST_TIMED_OUT', message);
+        return response('REQUEST_TIMED_OUT', message);
       }
       return this.#write([
         ...core.voters,
@@ -119,7 +119,7 @@ export class VoterChanges {
       ]);
     });
     if ('error' in appended) return appended;
-    return ackWhenCommitted ? this.#outcome(appended) : answer('NONE', null);
+    return ackWhenCommitted ? this.#outcome(appended) : response('NONE', null);
   }
 
   async remove(request: RemoveVoterRequest): Promise<VoterChangeResponse> {
@@ -129,14 +129,14 @@ export class VoterChanges {
       const refusal = this.#wrongCluster(request) ?? this.#notLeading();
       if (refusal !== undefined) return refusal;
       if (voter.directoryId === NO_DIRECTORY || voter.id < 0) {
-        return answer('INVALID_REQUEST', "Remove voter request didn't include a valid voter");
+        return response('INVALID_REQUEST', "Remove voter request didn't include a valid voter");
       }
       const busy = this.#busy('removing');
       if (busy !== undefined) return busy;
       const rest = withoutVoter(core.voters, voter);
       if (rest === undefined) {
         const message = `Cannot remove voter ${describeReplica(voter)} from the set of voters ${describeVoters(core.voters)}`;
-        return answer('VOTER_NOT_FOUND', message);
+        return response('VOTER_NOT_FOUND', message);
       }
       const term = this.#leader()!;
       this.#under = term;
@@ -199,9 +199,9 @@ export class VoterChanges {
   async #outcome({ committed }: Appended): Promise<VoterChangeResponse> {
     try {
       await committed;
-      return answer('NONE', null);
+      return response('NONE', null);
     } catch {
-      return answer('NOT_LEADER_OR_FOLLOWER', null);
+      return response('NOT_LEADER_OR_FOLLOWER', null);
     }
   }
 
@@ -213,11 +213,11 @@ export class VoterChanges {
   #wrongCluster({ clusterId }: ClusterRequest): VoterChangeResponse | undefined {
     const own = this.#core.options.clusterId;
     if (clusterId === null || sameClusterId(clusterId, own)) return undefined;
-    return answer('INCONSISTENT_CLUSTER_ID', `The given id "${clusterId}" doesn't match the cluster id "${own}"`);
+    return response('INCONSISTENT_CLUSTER_ID', `The given id "${clusterId}" doesn't match the cluster id "${own}"`);
   }
 
   #notLeading(): VoterChangeResponse | undefined {
-    return this.#core.mayAppend ? undefined : answer('NOT_LEADER_OR_FOLLOWER', null);
+    return this.#core.mayAppend ? undefined : response('NOT_LEADER_OR_FOLLOWER', null);
   }
 
   /** Returns an error if no change can begin now, or at this kraft.version. */
@@ -226,29 +226,29 @@ export class VoterChanges {
     const leader = this.#leader();
     if (this.#under !== undefined && this.#under === leader) {
       const message = 'Request timed out waiting for leader to handle previous voter change request';
-      return answer('REQUEST_TIMED_OUT', message);
+      return response('REQUEST_TIMED_OUT', message);
     }
     const highWatermark = leader?.progress.highWatermark;
     if (highWatermark === undefined || highWatermark <= leader!.progress.epochStartOffset) {
       const message = 'Request timed out waiting for leader to establish HWM and fence previous voter changes';
-      return answer('REQUEST_TIMED_OUT', message);
+      return response('REQUEST_TIMED_OUT', message);
     }
     const { kraftVersion, votersOffset } = core.history;
     if (kraftVersion === 0) {
       const message = `Cluster doesn't support ${doing} voter because the ${KRAFT_VERSION} feature is ${kraftVersion}`;
-      return answer('UNSUPPORTED_VERSION', message);
+      return response('UNSUPPORTED_VERSION', message);
     }
     if ((votersOffset ?? -1) >= highWatermark) {
       const message =
         'Request timed out waiting for voters to commit the latest voter change at ' +
         `Optional[${votersOffset}] with HWM ${highWatermark}`;
-      return answer('REQUEST_TIMED_OUT', message);
+      return response('REQUEST_TIMED_OUT', message);
     }
     return undefined;
   }
 }
 
-function answer(error: VoterChangeResponse['error'], message: string | null): VoterChangeResponse {
+function response(error: VoterChangeResponse['error'], message: string | null): VoterChangeResponse {
   return { error, message };
 }
 

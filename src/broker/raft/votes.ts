@@ -5,7 +5,7 @@ import { isVoter, majorityOf } from './voter-set.ts';
 
 export class Votes {
   readonly #voters: Voters;
-  readonly #answers = new Map<number, boolean>();
+  readonly #responses = new Map<number, boolean>();
   readonly #needed: number;
   readonly isFirst: boolean;
 
@@ -14,13 +14,13 @@ export class Votes {
     this.#voters = voters;
     this.isFirst = isFirst;
     this.#needed = isFirst ? voters.length : majorityOf(voters);
-    if (isVoter(voters, self)) this.#answers.set(self.id, true);
+    if (isVoter(voters, self)) this.#responses.set(self.id, true);
   }
 
   /** Ignores replicas that are not voters, and repeated answers. */
   record(id: number, granted: boolean): void {
-    if (!this.#voters.some(({ voterId }) => voterId === id) || this.#answers.has(id)) return;
-    this.#answers.set(id, granted);
+    if (!this.#voters.some(({ voterId }) => voterId === id) || this.#responses.has(id)) return;
+    this.#responses.set(id, granted);
   }
 
   get isGranted(): boolean {
@@ -33,16 +33,16 @@ export class Votes {
   }
 
   get granting(): number[] {
-    return this.#voters.map(({ voterId }) => voterId).filter((id) => this.#answers.get(id) === true);
+    return this.#voters.map(({ voterId }) => voterId).filter((id) => this.#responses.get(id) === true);
   }
 
-  get unanswered(): Voters {
-    return this.#voters.filter(({ voterId }) => !this.#answers.has(voterId));
+  get pending(): Voters {
+    return this.#voters.filter(({ voterId }) => !this.#responses.has(voterId));
   }
 
   #count(granted: boolean): number {
     let count = 0;
-    for (const answer of this.#answers.values()) if (answer === granted) count++;
+    for (const response of this.#responses.values()) if (response === granted) count++;
     return count;
   }
 }

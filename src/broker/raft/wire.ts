@@ -128,7 +128,7 @@ export const exchanges: Exchanged = {
     }),
     decode(response, listenerName) {
       const partition = response.responses[0]?.partitions[0];
-      requireAnswer(response.errorCode, partition);
+      requireResponse(response.errorCode, partition);
       return {
         ...view(response, partition && { ...partition.currentLeader, errorCode: partition.errorCode }, listenerName),
         highWatermark: partition?.highWatermark ?? -1,
@@ -230,11 +230,11 @@ function onlyPartition<P>(response: {
   readonly topics: readonly { readonly partitions: readonly P[] }[];
 }): P | undefined {
   const partition = response.topics[0]?.partitions[0];
-  requireAnswer(response.errorCode, partition);
+  requireResponse(response.errorCode, partition);
   return partition;
 }
 
-function requireAnswer(errorCode: number, partition: unknown): void {
+function requireResponse(errorCode: number, partition: unknown): void {
   if (partition === undefined && errorCode === 0)
     throw new DecodeError('the response has no partition __cluster_metadata-0');
 }

@@ -46,16 +46,16 @@ export interface FetchOptions {
 }
 
 /** The answer that will contain the records, usually that of a request. */
-export interface FetchAnswer {
+export interface FetchOutcome {
   /**
    * Resolves with true when the fetch may read, because a connection holds at most one large answer. False if nobody
    * will receive the answer.
    */
-  answerTurn(): boolean | Promise<boolean>;
+  responseTurn(): boolean | Promise<boolean>;
   /** Calls back once if nobody will receive the answer. The returned function cancels that. */
   onDisconnect(callback: () => void): () => void;
   /** Calls back once when the answer was sent or will not be sent. */
-  onAnswerSent(callback: () => void): void;
+  onResponseSent(callback: () => void): void;
   /** Called when a wait for records is over. */
   waitEnded(): void;
   /** Whether it has records already, from a fetch for an earlier part of the same request. Set by the fetch. */
@@ -78,7 +78,7 @@ interface Progress {
 export class Fetch extends SyncPromise<FetchReads> {
   readonly #partitions: readonly FetchPartition[];
   readonly #options: FetchOptions;
-  readonly #answer: FetchAnswer;
+  readonly #response: FetchOutcome;
   readonly #ports: FetchPorts;
   /** Counted in `fetchMemory` for records that were read but not sent yet. */
   #heldBytes = 0;
@@ -90,11 +90,11 @@ export class Fetch extends SyncPromise<FetchReads> {
   #mayWait = true;
   #endWait: (() => void) | undefined;
 
-  constructor(partitions: readonly FetchPartition[], options: FetchOptions, answer: FetchAnswer, ports: FetchPorts) {
+  constructor(partitions: readonly FetchPartition[], options: FetchOptions, response: FetchOutcome, ports: FetchPorts) {
     super();
     this.#partitions = partitions;
     this.#options = options;
-    this.#answer = answer;
+    this.#response = response;
     this.#ports = ports;
   }
 
@@ -137,7 +137,7 @@ export class Fetch extends SyncPromise<FetchReads> {
 
   /** One batch per answer may exceed the limits, not one per part of it. */
   #noteRecords(reads: FetchReads): void {
-    this.#answer.hasRecords ||= reads?.some(({ recordsBytes }) => recordsBytes > 0) ?? false;
+    this.#response.hasRecords ||= reads?.some(({ recordsBytes }) => recordsBytes > 0) ?? false;
   }
 
   #fail(error: unknown): void {
@@ -191,7 +191,7 @@ export class Fetch extends SyncPromise<FetchReads> {
       forget();
       end();
     };
-    const forget = this.#answer.onDisconnect(() => {
+    const forget = this.#response.onDisconnect(() => {
       giveUp?.();
       // In a microtask: the connection may call this before it gives up its answers, and the fetch would read in vain.
       queueMicrotask(end);
@@ -217,7 +217,7 @@ export class Fetch extends SyncPromise<FetchReads> {
 
   #readAgain(): void {
     this.#hasWaited = true;
-    this.#answer.waitEnded();
+    this.#response.waitEnded();
     try {
       this.#when(this.#read(), (reads) => this.#finish(reads));
     } catch (error) {
@@ -230,7 +230,7 @@ export class Fetch extends SyncPromise<FetchReads> {
   /** Releases the memory after the answer was sent or given up. Call it only when no read is running. */
   #releaseWhenSent(): void {
     if (this.#held.length === 0 && this.#heldBytes < UNCOUNTED_BYTES) this.#release();
-    else this.#answer.onAnswerSent(() => this.#release());
+    else this.#response.onResponseSent(() => this.#release());
   }
 
   /** Releases the records. */
@@ -256,13 +256,13 @@ export class Fetch extends SyncPromise<FetchReads> {
 
   /** Reads when the fetch has its turn to answer. */
   #read(): FetchReads | Promise<FetchReads> {
-    const turn = this.#answer.answerTurn();
+    const turn = this.#response.responseTurn();
     if (turn instanceof Promise) return turn.then((isHere) => (isHere ? this.#readAll() : null));
     return turn ? this.#readAll() : null;
   }
 
   #readAll(): PartitionRead[] | Promise<PartitionRead[]> {
-    return this.#readOn({ reads: [], bytesLeft: this.#options.maxBytes, hasRecords: this.#answer.hasRecords });
+    return this.#readOn({ reads: [], bytesLeft: this.#options.maxBytes, hasRecords: this.#response.hasRecords });
   }
 
   /** Reads the remaining partitions. Returns a promise only if a read has to be waited for. */

@@ -105,18 +105,18 @@ export class IsrChanges {
       partitions.push({ ...change, leaderRecoveryState: RECOVERED });
     }
     try {
-      const answer = await alterPartitions({
+      const response = await alterPartitions({
         brokerId,
         brokerEpoch: brokerEpoch(),
         topics: [...topics].map(([topicId, partitions]) => ({ topicId, partitions })),
       });
       const altered = new Map<string, AlteredPartition>();
-      for (const { topicId, partitions } of answer) {
+      for (const { topicId, partitions } of response) {
         for (const each of partitions) altered.set(`${topicId}/${each.partitionIndex}`, each);
       }
-      const answerTo = ({ change }: Waiting) => altered.get(`${change.topicId}/${change.partitionIndex}`);
-      this.#log(sent.flatMap((each) => (answerTo(each)?.partition == null ? [] : [each.change])));
-      return sent.filter((each) => !settle(each, answerTo(each)));
+      const responseTo = ({ change }: Waiting) => altered.get(`${change.topicId}/${change.partitionIndex}`);
+      this.#log(sent.flatMap((each) => (responseTo(each)?.partition == null ? [] : [each.change])));
+      return sent.filter((each) => !settle(each, responseTo(each)));
     } catch (err) {
       logger.warn({ err }, 'AlterPartition failed; retrying');
       return sent;

@@ -1,7 +1,7 @@
 import type { Logger } from '../../common/platform/logging/logger.ts';
 
 /** The number of partitions that a line names. */
-const MOST_NAMED = 10;
+const MAX_NAMED = 10;
 
 /**
  * Logs the same event of several partitions as one line, because a broker that starts, stops or joins concerns hundreds.
@@ -11,5 +11,5 @@ export function logPartitions(logger: Logger, names: readonly string[], message:
   const [first] = names;
   if (first === undefined) return;
   const where = names.length === 1 ? first : `${names.length} partitions`;
-  logger.info({ partitions: names.slice(0, MOST_NAMED) }, message(where));
+  logger.info({ partitions: names.slice(0, MAX_NAMED) }, message(where));
 }

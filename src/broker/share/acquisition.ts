@@ -5,11 +5,11 @@ import type { ReadRecords } from '../replication/partition-read.ts';
 import { inState, isAcquirable, type OffsetRange, RecordState, type Run, sizeOf, type Window } from './window.ts';
 
 /** A batch of the log enters the window as a whole, unless it would exceed the window's limit by more records. */
-const MOST_RECORDS_BEYOND_LIMIT = 16_384;
+const MAX_RECORDS_BEYOND_LIMIT = 16_384;
 /** Records are not delivered in smaller portions before they have failed so often. */
 const FEWEST_FAILURES_FOR_PORTIONS = 2;
 /** The count is an int16, and a stored one can be anything that WriteShareGroupState was given. */
-const MOST_DELIVERIES = 0x7fff;
+const MAX_DELIVERIES = 0x7fff;
 
 /** What a member asks for. */
 export interface Demand {
@@ -79,7 +79,7 @@ export function acquire(
   const locked = window.change(choose(window, read, deliverable, demand, settings.deliveryCountLimit), (run) => ({
     ...run,
     deliveryState: RecordState.ACQUIRED,
-    deliveryCount: Math.min(run.deliveryCount + 1, MOST_DELIVERIES),
+    deliveryCount: Math.min(run.deliveryCount + 1, MAX_DELIVERIES),
     memberId,
     dueMs,
   }));
@@ -116,7 +116,7 @@ function newBatches(endOffset: number, found: readonly FoundBatch[], wanted: num
     }
     next = batch.lastOffset + 1;
     if (!batch.isDeliverable) continue;
-    next = Math.min(next, from + left + MOST_RECORDS_BEYOND_LIMIT);
+    next = Math.min(next, from + left + MAX_RECORDS_BEYOND_LIMIT);
     left -= next - from;
   }
   if (next > firstOffset) ranges.push({ firstOffset, lastOffset: next - 1 });

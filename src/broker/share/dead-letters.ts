@@ -26,8 +26,8 @@ const PREFIX = 'errors.deadletterqueue.topic.name.prefix';
 /** Kafka's pauses between its attempts. */
 const RETRY_DELAYS_MS = [1000, 2000, 4000, 8000, 16_000];
 /** Limits of one batch, so that building it does not hold the event loop. */
-const MOST_LETTERS = 200;
-const MOST_BYTES = 1024 * 1024;
+const MAX_LETTERS = 200;
+const MAX_BYTES = 1024 * 1024;
 /** The most that the lengths, the offset and the timestamp of a record take, and the lengths of a header. */
 const RECORD_OVERHEAD_BYTES = 36;
 const HEADER_OVERHEAD_BYTES = 4;
@@ -64,7 +64,7 @@ export async function writeDeadLetters(dead: DeadRecords, ports: DeadLetterPorts
       const bare = { timestamp: ports.clock.now(), key: null, value: null, headers: headersOf(dead, run, offset) };
       const copy = original === undefined ? bare : { ...bare, key: original.key, value: original.value };
       const letter = bytesOf(copy) <= roomBytes ? copy : bare;
-      const isFull = letters.length === MOST_LETTERS || bytes + bytesOf(letter) > Math.min(roomBytes, MOST_BYTES);
+      const isFull = letters.length === MAX_LETTERS || bytes + bytesOf(letter) > Math.min(roomBytes, MAX_BYTES);
       if (isFull && letters.length > 0) {
         await send(dead, topic, letters, ports);
         [letters, bytes] = [[], 0];
@@ -163,8 +163,8 @@ async function readOriginals(partition: Partition, offset: number, ports: DeadLe
         ? batch.bytes()
         : await ports.excerpt(batch.bytes(), {
             fromOffset: fetchOffset,
-            maxRecords: MOST_LETTERS,
-            maxBytes: MOST_BYTES,
+            maxRecords: MAX_LETTERS,
+            maxBytes: MAX_BYTES,
           });
     // The memory of the read is given back, and an excerpt of an uncompressed batch may be the batch itself.
     const part = allBatches(Buffer.from(copy))[0]!;

@@ -4,7 +4,7 @@ import type { SharePartitions } from './share-partitions.ts';
 import { NEVER, RecordState, type Run, sizeOf, Window } from './window.ts';
 
 const { AVAILABLE, ACQUIRED } = RecordState;
-const MOST_LISTED = 20;
+const MAX_LISTED = 20;
 
 /**
  * The field `deliveries` of DescribeShareGroupOffsets. Without sessions of the group, it is made from the stored state. Rejects
@@ -19,8 +19,8 @@ export async function deliveriesIn(shares: SharePartitions, groupId: string, par
     if (run.deliveryState === ACQUIRED) held.set(run.memberId, (held.get(run.memberId) ?? 0) + sizeOf(run));
   }
   const failed = runs.filter(hasFailed).sort((a, b) => b.deliveryCount - a.deliveryCount);
-  const mostDelivered = failed.slice(0, MOST_LISTED).flatMap((run) =>
-    Array.from({ length: Math.min(sizeOf(run), MOST_LISTED) }, (_, index) => ({
+  const mostDelivered = failed.slice(0, MAX_LISTED).flatMap((run) =>
+    Array.from({ length: Math.min(sizeOf(run), MAX_LISTED) }, (_, index) => ({
       offset: run.firstOffset + index,
       deliveryCount: run.deliveryCount,
       isAcquired: run.deliveryState === ACQUIRED,
@@ -30,7 +30,7 @@ export async function deliveriesIn(shares: SharePartitions, groupId: string, par
   return {
     holders: [...held].map(([memberId, count]) => ({ memberId, count })),
     retrying: failed.reduce((sum, run) => sum + sizeOf(run), 0),
-    mostDelivered: mostDelivered.slice(0, MOST_LISTED),
+    mostDelivered: mostDelivered.slice(0, MAX_LISTED),
   };
 }
 

@@ -53,16 +53,16 @@ export function readLogs(
     find: (request: FetchPartition) => partitions.get(request)!,
   };
   let release = (): void => {};
-  const answer = {
-    answerTurn: () => true,
+  const response = {
+    responseTurn: () => true,
     onDisconnect: () => () => {},
-    onAnswerSent: (callback: () => void): void => {
+    onResponseSent: (callback: () => void): void => {
       release = callback;
     },
     waitEnded: () => {},
     hasRecords: false,
   };
-  const reads = new Fetch([...partitions.keys()], options, answer, ports).start();
+  const reads = new Fetch([...partitions.keys()], options, response, ports).start();
   if (!isPromise(reads)) return { reads: reads!, release };
   return reads.then(
     (late) => ({ reads: late!, release }),

@@ -1,7 +1,7 @@
 /** A member's fetch: acquires records of its share partitions, and waits if there are none. Kafka's `DelayedShareFetch`. */
 import type { KafkaError } from '../../../protocol/errors.ts';
 import { isPromise, SyncPromise } from '../../common/async/sync-promise.ts';
-import type { FetchAnswer } from '../replication/fetch.ts';
+import type { FetchOutcome } from '../replication/fetch.ts';
 import type { Acquisition, Demand } from './acquisition.ts';
 import { type LogRead, readLogs } from './log-read.ts';
 import { isolationOf, type NextRead } from './read-planner.ts';
@@ -12,7 +12,7 @@ import { sizeOf } from './window.ts';
 /** A fetch waits so long for a busy partition even if its time is over. Otherwise a short one would miss records. */
 const BUSY_WAIT_MS = 500;
 /** Of a partition, unless its first batch is larger. The event loop looks at each batch that was read. */
-const MOST_READ_BYTES = 4 * 1024 * 1024;
+const MAX_READ_BYTES = 4 * 1024 * 1024;
 
 export interface ShareFetchOptions extends Demand {
   /** See `FetchOptions.client`. */
@@ -36,7 +36,7 @@ interface Planned {
 export class ShareFetch extends SyncPromise<ShareFetchResult> {
   readonly #shares: readonly SharePartition[];
   readonly #options: ShareFetchOptions;
-  readonly #answer: FetchAnswer;
+  readonly #response: FetchOutcome;
   readonly #ports: SharePorts;
   readonly #result = new Map<SharePartition, Acquisition | KafkaError>();
   /** Reads that brought too little. Only a change of their offsets is worth another attempt. */
@@ -46,11 +46,16 @@ export class ShareFetch extends SyncPromise<ShareFetchResult> {
   #wakeUp: (() => void) | undefined;
 
   /** @param shares at least one, all of the same group, in the order in which they are served */
-  constructor(shares: readonly SharePartition[], options: ShareFetchOptions, answer: FetchAnswer, ports: SharePorts) {
+  constructor(
+    shares: readonly SharePartition[],
+    options: ShareFetchOptions,
+    response: FetchOutcome,
+    ports: SharePorts,
+  ) {
     super();
     this.#shares = shares;
     this.#options = options;
-    this.#answer = answer;
+    this.#response = response;
     this.#ports = ports;
     this.#deadlineMs = options.deadlineMs;
     this.#busyDeadlineMs = ports.clock.monotonic() + BUSY_WAIT_MS;
@@ -82,7 +87,7 @@ export class ShareFetch extends SyncPromise<ShareFetchResult> {
     const read = (isHere: boolean): void =>
       this.#guarded(() => (isHere && this.#options.mayAcquire() ? this.#read() : this.resolve(this.#result)));
     // Records are locked only when they can be sent.
-    const turn = this.#answer.answerTurn();
+    const turn = this.#response.responseTurn();
     if (turn instanceof Promise) void turn.then(read);
     else read(turn);
   }
@@ -106,7 +111,7 @@ export class ShareFetch extends SyncPromise<ShareFetchResult> {
     const wanted = plan.map(({ share: { partition }, next }) => ({
       partition,
       fetchOffset: next.fetchOffset,
-      maxBytes: Math.min(Math.max(next.maxBytes, minBytes), MOST_READ_BYTES),
+      maxBytes: Math.min(Math.max(next.maxBytes, minBytes), MAX_READ_BYTES),
     }));
     const isolation = isolationOf(plan[0]!.share.group.settings());
     const read = readLogs(wanted, { client: this.#options.client, maxBytes, isolation }, this.#ports);
@@ -132,7 +137,7 @@ export class ShareFetch extends SyncPromise<ShareFetchResult> {
     const { minBytes, maxBytes, mayAcquire } = this.#options;
     const bytes = reads.reduce((sum, { availableBytes }) => sum + availableBytes, 0);
     const isEnough =
-      isFull || bytes >= Math.min(minBytes, maxBytes, MOST_READ_BYTES) || clock.monotonic() >= this.#deadlineMs;
+      isFull || bytes >= Math.min(minBytes, maxBytes, MAX_READ_BYTES) || clock.monotonic() >= this.#deadlineMs;
     let left = isEnough && mayAcquire() ? this.#options.maxRecords : 0;
     let hasBytes = false;
     try {
@@ -153,7 +158,7 @@ export class ShareFetch extends SyncPromise<ShareFetchResult> {
         for (const range of acquisition.acquired) left -= sizeOf(range);
       });
     } finally {
-      if (this.#result.size > 0) this.#answer.onAnswerSent(release);
+      if (this.#result.size > 0) this.#response.onResponseSent(release);
       else release();
     }
     if (this.#result.size > 0) this.resolve(this.#result);
@@ -195,9 +200,9 @@ export class ShareFetch extends SyncPromise<ShareFetchResult> {
       isOver = true;
       this.#wakeUp = undefined;
       forget();
-      this.#answer.waitEnded();
+      this.#response.waitEnded();
     };
-    const forget = this.#answer.onDisconnect(() => {
+    const forget = this.#response.onDisconnect(() => {
       if (isOver) return;
       giveUp();
       end();

@@ -10,7 +10,7 @@ export const OPENING_EPOCH = 0;
 export const CLOSING_EPOCH = -1;
 const HIGHEST_EPOCH = 2 ** 31 - 1;
 /** Clients may name any partition, also those that do not exist. No broker leads as many as a session may have. */
-const MOST_PARTITIONS = { ofSession: 20_000, ofAll: 500_000 };
+const MAX_PARTITIONS = { ofSession: 20_000, ofAll: 500_000 };
 
 export interface TopicIdPartition {
   readonly topicId: string;
@@ -57,7 +57,7 @@ export class ShareSessions {
   readonly #options: ShareSessionsOptions;
   readonly #byGroup = new Map<string, Map<string, ShareSession>>();
   readonly #slots: FairPool;
-  readonly #partitions = new FairPool(MOST_PARTITIONS.ofAll);
+  readonly #partitions = new FairPool(MAX_PARTITIONS.ofAll);
 
   constructor(options: ShareSessionsOptions) {
     this.#options = options;
@@ -142,7 +142,7 @@ export class ShareSessions {
     for (const each of forgotten) partitions.delete(partitionKey(each));
     const isWithinShare = partitions.size - before <= this.#partitions.available(session.client);
     this.#partitions.take(session.client, partitions.size - before);
-    const { ofSession, ofAll } = MOST_PARTITIONS;
+    const { ofSession, ofAll } = MAX_PARTITIONS;
     if (partitions.size <= ofSession && isWithinShare) return;
     this.close(session, true);
     const message = `a share session may have ${ofSession} partitions, and a client's sessions together a share of ${ofAll}`;

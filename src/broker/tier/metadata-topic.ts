@@ -186,12 +186,12 @@ export class MetadataTopic {
       const wanted = { partition: index, currentLeaderEpoch: leaderEpoch, fetchOffset, partitionMaxBytes: FETCH_BYTES };
       const topics = [{ topic: REMOTE_METADATA_TOPIC, topicId, partitions: [wanted] }];
       const request = { maxWaitMs: 0, minBytes: 0, maxBytes: FETCH_BYTES, topics };
-      const answer = (await this.#ports.send(leader, FETCH, request, READING)).responses[0]?.partitions[0];
-      if (answer?.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) {
+      const response = (await this.#ports.send(leader, FETCH, request, READING)).responses[0]?.partitions[0];
+      if (response?.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) {
         followed.nextOffset = await this.#offsetAt(index, EARLIEST);
       } else {
-        check(answer?.errorCode, index);
-        if (answer?.records) this.#apply(answer.records, followed);
+        check(response?.errorCode, index);
+        if (response?.records) this.#apply(response.records, followed);
       }
       if (followed.nextOffset <= fetchOffset) check(ErrorCode.OFFSET_NOT_AVAILABLE, index);
     }
@@ -202,9 +202,9 @@ export class MetadataTopic {
     const { leader, leaderEpoch } = this.#leaderOf(index);
     const partitions = [{ partitionIndex: index, currentLeaderEpoch: leaderEpoch, timestamp }];
     const request = { replicaId: -1, topics: [{ name: REMOTE_METADATA_TOPIC, partitions }] };
-    const answer = (await this.#ports.send(leader, LIST_OFFSETS, request, READING)).topics[0]?.partitions[0];
-    check(answer?.errorCode, index);
-    return answer!.offset;
+    const response = (await this.#ports.send(leader, LIST_OFFSETS, request, READING)).topics[0]?.partitions[0];
+    check(response?.errorCode, index);
+    return response!.offset;
   }
 
   #apply(bytes: Buffer, followed: Followed): void {

@@ -1,11 +1,11 @@
 /** The state of a broker's tiered partitions for `samsa doctor`, `samsa topic describe` and the console. */
-import { MOST_FAILING_TOPICS, type TierFailure, type TierReport } from '../config/tier-report.ts';
+import { MAX_FAILING_TOPICS, type TierFailure, type TierReport } from '../config/tier-report.ts';
 import type { TieredPartition } from './partitions/tiered-partition.ts';
 import { StoreError } from './stores/store.ts';
 
 /** With the limit for topics, these keep a report below the 32 KB of a string in Kafka's protocol. */
-const MOST_SIZES_CHARS = 20_000;
-const MOST_REASON_CHARS = 1000;
+const MAX_SIZES_CHARS = 20_000;
+const MAX_REASON_CHARS = 1000;
 
 /**
  * @param lasting the partitions that have failed for a while. Shorter failures count only if they are the store's, because
@@ -29,7 +29,7 @@ export function tierReport(
     .sort(([, a], [, b]) => b - a)
     .filter((entry) => {
       chars += JSON.stringify(entry).length + 1;
-      return chars <= MOST_SIZES_CHARS;
+      return chars <= MAX_SIZES_CHARS;
     });
   return { remoteBytes, failure: failureOf([...failing], nowMs) };
 }
@@ -42,9 +42,9 @@ function failureOf(failing: readonly TieredPartition[], nowMs: number): TierFail
   const { error, sinceMs } = oldest;
   return {
     partitions: failing.length,
-    topics: [...new Set(failing.map(({ remote }) => remote.id.topic))].slice(0, MOST_FAILING_TOPICS),
+    topics: [...new Set(failing.map(({ remote }) => remote.id.topic))].slice(0, MAX_FAILING_TOPICS),
     sinceMs: Math.round(nowMs - sinceMs),
-    reason: (error instanceof Error ? error.message : String(error)).slice(0, MOST_REASON_CHARS),
+    reason: (error instanceof Error ? error.message : String(error)).slice(0, MAX_REASON_CHARS),
     waitingBytes: failing.reduce((sum, each) => sum + each.status().copyLagBytes, 0),
   };
 }

@@ -17,10 +17,10 @@ import { tierFindings } from '../../admin/tiers.ts';
 import {
   certificateAdvice,
   connectAdvice,
+  identifyProtocol,
   isCertificateError,
   isLocal,
   systemCode,
-  whatAnswered,
 } from '../../client/advice.ts';
 import { BrokerConnection, type ClientPorts } from '../../client/broker-connection.ts';
 import type { Address, ClientConfig } from '../../client/client-config.ts';
@@ -31,7 +31,7 @@ import { ClientSocket, ConnectionError } from '../../common/net/client-socket.ts
 import type { Network } from '../../common/platform/network/network.ts';
 
 const METADATA = [metadataRequest, metadataResponse] as const;
-const PATIENCE_MS = 5_000;
+const TIMEOUT_MS = 5_000;
 
 export interface DiagnosisPorts extends ClientPorts {
   readonly network: Network;
@@ -112,7 +112,7 @@ async function* speak(
         advice: 'Set security.protocol=PLAINTEXT (or SASL_PLAINTEXT), or use the port of the TLS listener.',
       };
     } else {
-      yield { status: 'problem', text: sentence(failure), advice: whatAnswered(failure) };
+      yield { status: 'problem', text: sentence(failure), advice: identifyProtocol(failure) };
     }
     return undefined;
   }
@@ -166,13 +166,13 @@ async function* examineCluster(
   yield* reachable.size === brokers.length ? findings : findings.filter(({ status }) => status !== 'ok');
   const cluster = new Cluster({ ...config, bootstrapServers: [address] }, ports);
   try {
-    const { logDirs } = await askForLogDirs(cluster, reachable, { patienceMs: PATIENCE_MS, withSizes: false });
+    const { logDirs } = await askForLogDirs(cluster, reachable, { patienceMs: TIMEOUT_MS, withSizes: false });
     yield* logDirFindings(logDirSpaces(logDirs));
     yield* await tierFindings(cluster, logDirs.keys());
-    yield* await certificateFindings(cluster, [...logDirs.keys()], PATIENCE_MS);
+    yield* await certificateFindings(cluster, [...logDirs.keys()], TIMEOUT_MS);
     const hosts = new Map(brokers.map(({ nodeId, host }) => [nodeId, host]));
     if (new Set(hosts.values()).size < 2 || reachable.size < brokers.length) return;
-    const quorum = await quorumOrReason(cluster, { live, registered: live }, PATIENCE_MS);
+    const quorum = await quorumOrReason(cluster, { live, registered: live }, TIMEOUT_MS);
     const voters = 'voterHosts' in quorum ? quorum.voterHosts : new Map();
     yield* machineFindings({ brokers: hosts, voters }, topics, minIsrs);
   } finally {
@@ -227,16 +227,16 @@ async function* examineBroker(
     return false;
   }
   try {
-    const answer = await askMetadata(connection);
-    if (answer instanceof Error) {
-      const problem = `${name}, which does not answer Metadata: ${sentence(answer)}`;
+    const response = await askMetadata(connection);
+    if (response instanceof Error) {
+      const problem = `${name}, which does not answer Metadata: ${sentence(response)}`;
       yield { status: 'problem', text: problem, advice: METADATA_ADVICE };
       return false;
     }
-    if (!sameClusterId(answer.clusterId ?? '', clusterId ?? '')) {
+    if (!sameClusterId(response.clusterId ?? '', clusterId ?? '')) {
       yield {
         status: 'problem',
-        text: `${name}, where another cluster answers (${answer.clusterId})`,
+        text: `${name}, where another cluster answers (${response.clusterId})`,
         advice: advise('From this machine, the address leads to another cluster.'),
       };
       return false;

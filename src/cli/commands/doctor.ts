@@ -10,7 +10,7 @@ import { diagnose } from './diagnosis.ts';
 import { Output } from './output.ts';
 import { type ClientEnvironment, type ClientFlags, loadClientConfig, UsageError } from './session.ts';
 
-const PATIENCE_MS = 10_000;
+const TIMEOUT_MS = 10_000;
 
 /** Resolves with the exit code: 0 without problems, 1 with problems, 2 for wrong arguments. */
 export async function doctor(
@@ -23,7 +23,7 @@ export async function doctor(
   try {
     const config = await loadClientConfig(flags, environment.env);
     const address = addressText === undefined ? config.bootstrapServers[0]! : parseAddress(addressText);
-    const requestTimeoutMs = Math.min(config.requestTimeoutMs, PATIENCE_MS);
+    const requestTimeoutMs = Math.min(config.requestTimeoutMs, TIMEOUT_MS);
     for await (const finding of diagnose(
       address,
       { ...config, requestTimeoutMs },

@@ -17,7 +17,7 @@ import { parseOffset } from './offset-argument.ts';
 import { byText, type Output } from './output.ts';
 import type { Session } from './session.ts';
 
-const MOST_FAILING = 5;
+const MAX_FAILING = 5;
 
 export interface ListFlags {
   readonly type?: readonly string[];
@@ -83,7 +83,7 @@ function lagText(offsets: readonly Pick<Lag, 'offset' | 'lag'>[]): string {
 function printQueue(output: Output, { partitions, deliveredOften, deadLetterTopic, deadLetters }: QueueState): void {
   const rows = partitions.map(({ inFlight, ...rest }) => ({ ...rest, 'in-flight': inFlight }));
   output.table(rows, ['topic', 'partition', 'offset', 'waiting', 'in-flight', 'retrying']);
-  for (const { topic, partition, offset, deliveryCount } of deliveredOften.slice(0, MOST_FAILING)) {
+  for (const { topic, partition, offset, deliveryCount } of deliveredOften.slice(0, MAX_FAILING)) {
     output.line(`offset ${offset} of ${topic}-${partition} is not done after ${count(deliveryCount, 'attempt')}`);
   }
   if (deadLetters !== null) output.line(`${count(deadLetters, 'dead letter')} in ${deadLetterTopic}`);

@@ -126,7 +126,7 @@ export async function createTopic({ cluster, output }: Session, name: string, fl
   const configs = (flags.config ?? []).map(parseAssignment).map(([key, value]) => ({ name: key, value }));
   const topic = { name, numPartitions: partitions, replicationFactor, configs };
   const body = { timeoutMs: cluster.config.requestTimeoutMs, validateOnly, topics: [topic] };
-  const answer = await cluster.retrying(async () => {
+  const response = await cluster.retrying(async () => {
     const { topics } = await (await cluster.any()).send(CREATE_TOPICS, body);
     const [created] = topics;
     if (created?.errorCode === ErrorCode.TOPIC_ALREADY_EXISTS && flags.ifNotExists === true) return null;
@@ -134,10 +134,10 @@ export async function createTopic({ cluster, output }: Session, name: string, fl
     return created!;
   });
   output.json(
-    answer === null ? { topic: name, created: false } : { topic: name, created: !validateOnly, ...sizes(answer) },
+    response === null ? { topic: name, created: false } : { topic: name, created: !validateOnly, ...sizes(response) },
   );
-  if (answer === null) output.line(`${name} exists already`);
-  else output.line(`${name} ${validateOnly ? 'could be created' : 'created'}: ${countText(sizes(answer))}`);
+  if (response === null) output.line(`${name} exists already`);
+  else output.line(`${name} ${validateOnly ? 'could be created' : 'created'}: ${countText(sizes(response))}`);
 }
 
 function sizes({ numPartitions, replicationFactor }: { numPartitions: number; replicationFactor: number }) {
@@ -196,10 +196,10 @@ export async function deleteTopics(
   }
   const body = { topicNames: [...names], timeoutMs: cluster.config.requestTimeoutMs };
   const { responses } = await (await cluster.any()).send(DELETE_TOPICS, body, { maxVersion: DELETE_TOPICS_VERSION });
-  const outcomes = responses.map((answer) => {
-    const isMissing = answer.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
-    const error = isMissing && flags.ifExists === true ? null : errorOf(answer, `topic ${answer.name}`);
-    return { topic: answer.name ?? '', deleted: answer.errorCode === ErrorCode.NONE, error };
+  const outcomes = responses.map((response) => {
+    const isMissing = response.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
+    const error = isMissing && flags.ifExists === true ? null : errorOf(response, `topic ${response.name}`);
+    return { topic: response.name ?? '', deleted: response.errorCode === ErrorCode.NONE, error };
   });
   output.json(outcomes.map(({ topic, deleted, error }) => ({ topic, deleted, error: error?.error ?? null })));
   for (const { topic, deleted, error } of outcomes) {

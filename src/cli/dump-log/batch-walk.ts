@@ -22,10 +22,10 @@ export interface WalkEnd {
 
 /** Bytes up to the magic, which determines the rest of the header. */
 const FRAME_BYTES = 17;
-const SMALLEST_LENGTH = 14;
+const MIN_LENGTH = 14;
 /** Bytes up to a legacy message's timestamp. */
 const LEGACY_HEADER_BYTES = 26;
-const MOST_BATCH_BYTES = DEFAULT_MAX_DECOMPRESSED_BYTES;
+const MAX_BATCH_BYTES = DEFAULT_MAX_DECOMPRESSED_BYTES;
 
 export function* walkBatches(source: ByteSource, start: number, end = source.size): Generator<FoundBatch, WalkEnd> {
   let position = start;
@@ -37,14 +37,14 @@ export function* walkBatches(source: ByteSource, start: number, end = source.siz
     }
     const length = frame.readInt32BE(8);
     const fault = frameFault(frame, 0);
-    if (length < SMALLEST_LENGTH) {
+    if (length < MIN_LENGTH) {
       const zeros = length === 0 && isZero(source, position, end) ? ', and zeros follow to the end' : '';
       return { position, fault: `a batch with ${fault}${zeros}` };
     }
     const sizeInBytes = LOG_OVERHEAD_BYTES + length;
     if (sizeInBytes > left) return { position, fault: `a batch of ${sizeInBytes} bytes, of which ${left} are there` };
-    if (sizeInBytes > MOST_BATCH_BYTES) {
-      return { position, fault: `a batch of ${sizeInBytes} bytes, more than can be looked at (${MOST_BATCH_BYTES})` };
+    if (sizeInBytes > MAX_BATCH_BYTES) {
+      return { position, fault: `a batch of ${sizeInBytes} bytes, more than can be looked at (${MAX_BATCH_BYTES})` };
     }
     const headerBytes = frame.readInt8(16) >= 2 ? BATCH_HEADER_BYTES : LEGACY_HEADER_BYTES;
     const bytes = source.read(position, Math.max(sizeInBytes, headerBytes));

@@ -16,7 +16,7 @@ import type { Verdict } from './verdict.ts';
 type Lines = Generator<string, Verdict | undefined>;
 
 /** The limit for files that are read as a whole. No index is larger. */
-const MOST_WHOLE_BYTES = 512 * 1024 ** 2;
+const MAX_WHOLE_BYTES = 512 * 1024 ** 2;
 
 interface FileName {
   readonly directory: string;
@@ -110,8 +110,8 @@ function* indexLines(path: string, file: FileName, options: DumpOptions, report:
 function wholeFile(path: string): Buffer {
   const source = new ByteSource(path);
   try {
-    if (source.size > MOST_WHOLE_BYTES) {
-      throw new Error(`it has ${source.size} bytes, more than any such file has (${MOST_WHOLE_BYTES})`);
+    if (source.size > MAX_WHOLE_BYTES) {
+      throw new Error(`it has ${source.size} bytes, more than any such file has (${MAX_WHOLE_BYTES})`);
     }
     return source.read(0, source.size);
   } finally {

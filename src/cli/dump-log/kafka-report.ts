@@ -4,7 +4,7 @@ import { resolve } from 'node:path';
 type Pairs = Map<string, string>;
 
 /** The limit for a file; a compacted log can have millions. */
-const MOST_PAIRS = 100_000;
+const MAX_PAIRS = 100_000;
 
 export class KafkaReport {
   readonly #indexMismatches = new Map<string, Pairs>();
@@ -64,12 +64,12 @@ export class KafkaReport {
 
 function put(files: Map<string, Pairs>, path: string, key: string, value: string): void {
   const pairs = entryOf(files, path, () => new Map<string, string>());
-  if (pairs.size < MOST_PAIRS) pairs.set(key, value);
+  if (pairs.size < MAX_PAIRS) pairs.set(key, value);
 }
 
 function push(files: Map<string, [string, string][]>, path: string, pair: [string, string]): void {
   const pairs = entryOf(files, path, () => []);
-  if (pairs.length < MOST_PAIRS) pairs.push(pair);
+  if (pairs.length < MAX_PAIRS) pairs.push(pair);
 }
 
 function entryOf<T>(files: Map<string, T>, path: string, make: () => T): T {

@@ -16,7 +16,7 @@ export interface Verdict {
 }
 
 /** A damaged file may have a fault at every byte. */
-const MOST_FAULTS = 8;
+const MAX_FAULTS = 8;
 
 /** Collects faults. Keeps the first ones and counts the rest. */
 export class Faults {
@@ -25,7 +25,7 @@ export class Faults {
 
   add(what: string, position?: number): void {
     this.#count++;
-    if (this.#first.length < MOST_FAULTS) this.#first.push(position === undefined ? { what } : { position, what });
+    if (this.#first.length < MAX_FAULTS) this.#first.push(position === undefined ? { what } : { position, what });
   }
 
   get count(): number {

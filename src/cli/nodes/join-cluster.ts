@@ -24,7 +24,7 @@ import { controllerListener } from './node-settings.ts';
 const CONTROLLER_REGISTRATION = [controllerRegistrationRequest, controllerRegistrationResponse] as const;
 const REQUEST_TIMEOUT_MS = 5000;
 /** The machines of a new cluster may all be started at once. */
-const PATIENCE_MS = 30_000;
+const TIMEOUT_MS = 30_000;
 
 export interface JoinPorts extends ClientPorts {
   readonly network: Network;
@@ -62,18 +62,18 @@ export class Controllers {
 
   /** Rejects with `ConfigError` if the address is for clients, and with `ConnectionError` if nothing answers. */
   async describe(address: Address): Promise<FoundCluster> {
-    const answer = await this.#nodes.send(this.#peer(address), DESCRIBE_CLUSTER, { endpointType: CONTROLLERS });
+    const response = await this.#nodes.send(this.#peer(address), DESCRIBE_CLUSTER, { endpointType: CONTROLLERS });
     const name = hostAndPort(address.host, address.port);
-    if (answer.errorCode === ErrorCode.MISMATCHED_ENDPOINT_TYPE) {
+    if (response.errorCode === ErrorCode.MISMATCHED_ENDPOINT_TYPE) {
       throw new ConfigError(
         `--join ${name} is an address for clients. Use the port of that machine's controller, by default the next one: ` +
           `--join ${hostAndPort(address.host, address.port + 1)}`,
       );
     }
-    throwIfFailed(answer, `the cluster at ${name}`);
-    if (answer.clusterId === '') throw new ConnectionError(`the controller at ${name} belongs to no cluster yet`);
-    const controllers = answer.brokers.map(({ brokerId: id, host, port }) => ({ id, host, port }));
-    return { clusterId: answer.clusterId, activeId: answer.controllerId, controllers };
+    throwIfFailed(response, `the cluster at ${name}`);
+    if (response.clusterId === '') throw new ConnectionError(`the controller at ${name} belongs to no cluster yet`);
+    const controllers = response.brokers.map(({ brokerId: id, host, port }) => ({ id, host, port }));
+    return { clusterId: response.clusterId, activeId: response.controllerId, controllers };
   }
 
   /**
@@ -85,22 +85,22 @@ export class Controllers {
     if (active === undefined) throw new KafkaError('NOT_CONTROLLER', 'the cluster has no active controller');
     const name = this.#listenerName;
     const securityProtocol = SECURITY_PROTOCOLS.indexOf(this.#config.securityProtocols.get(name) ?? 'PLAINTEXT');
-    const answer = await this.#nodes.send(this.#peer(active), CONTROLLER_REGISTRATION, {
+    const response = await this.#nodes.send(this.#peer(active), CONTROLLER_REGISTRATION, {
       controllerId,
       incarnationId,
       zkMigrationReady: false,
       listeners: [{ name, ...own, securityProtocol }],
       features: [...supportedFeatures, NEW_NODE],
     });
-    if (answer.errorCode === ErrorCode.DUPLICATE_BROKER_REGISTRATION) return false;
-    throwIfFailed(answer, `the registration of node ${controllerId}`);
+    if (response.errorCode === ErrorCode.DUPLICATE_BROKER_REGISTRATION) return false;
+    throwIfFailed(response, `the registration of node ${controllerId}`);
     return true;
   }
 
   /** Tries the addresses in turn until `work` succeeds. After 30 s it rejects with a sentence for the user. */
   async patiently<T>(addresses: readonly Address[], work: (address: Address) => Promise<T>): Promise<T> {
     const { clock, logger } = this.#ports;
-    const deadlineMs = clock.monotonic() + PATIENCE_MS;
+    const deadlineMs = clock.monotonic() + TIMEOUT_MS;
     for (let attempt = 0; ; attempt++) {
       const address = addresses[attempt % addresses.length]!;
       try {
@@ -110,7 +110,7 @@ export class Controllers {
         const name = hostAndPort(address.host, address.port);
         const why = `this machine cannot join the cluster at ${name}: ${cause.message}. ${adviceFor(cause, address)}`;
         if (clock.monotonic() >= deadlineMs) throw new Error(why, { cause });
-        if (attempt === 0) logger.warn({}, `${why} Trying again for ${PATIENCE_MS / 1000} s`);
+        if (attempt === 0) logger.warn({}, `${why} Trying again for ${TIMEOUT_MS / 1000} s`);
       }
       await new Promise<void>((resolve) => void clock.after(RETRY_MS, resolve));
     }

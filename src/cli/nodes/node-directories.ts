@@ -136,8 +136,8 @@ export async function formatNodes(
   const known = nodes.flatMap(({ metadataLogDir }) => readMetaProperties(ports.fs, metadataLogDir) ?? []);
   if (known.length === nodes.length) return ['All of the log directories are already formatted.'];
   for (const { logDirs, metadataLogDir } of nodes) refuseForeignContent(ports.fs, [...logDirs, metadataLogDir]);
-  const isFounding = known.length === 0 && (machine?.controllers ?? []).length === 0;
-  if (isFounding && bootstrap.scram.length === 0) refuseScramWithoutUsers(config, nodes.length);
+  const isBootstrapping = known.length === 0 && (machine?.controllers ?? []).length === 0;
+  if (isBootstrapping && bootstrap.scram.length === 0) refuseScramWithoutUsers(config, nodes.length);
   const clusterId =
     (known[0] ?? storedNodes(ports.fs, config)[0] ?? machine)?.clusterId ??
     bootstrap.clusterId ??
@@ -159,7 +159,7 @@ export async function formatNodes(
         metadataLogDir,
         clusterId,
         controllerEndpoint,
-        quorum: isFounding && isController ? { kind: 'controllers', voters } : { kind: 'join' },
+        quorum: isBootstrapping && isController ? { kind: 'controllers', voters } : { kind: 'join' },
         ignoreFormatted: true,
       }),
     ),

@@ -1,7 +1,7 @@
 /** The settings of each node of `samsa start --brokers N`. Each has its own ports and directories. */
 import { join } from 'node:path';
 import type { BrokerConfig } from '../../broker/config/broker-config.ts';
-import { controllerCount, MOST_NODES } from '../../broker/config/cluster-size.ts';
+import { controllerCount, MAX_NODES } from '../../broker/config/cluster-size.ts';
 import { checkControllerProtocol } from '../../broker/config/listeners/listener-config.ts';
 import type { ControllerAddress } from '../../broker/config/quorum-config.ts';
 import type { VoterEndpoint } from '../../broker/raft/messages.ts';
@@ -9,7 +9,7 @@ import { ConfigError } from '../../common/config/config-error.ts';
 import { hostAndPort } from '../../common/net/address.ts';
 
 /** The ports of each node are at least this much above those of the node before. */
-const LEAST_PORT_STEP = 10;
+const MIN_PORT_STEP = 10;
 const HIGHEST_PORT = 65_535;
 /** Kafka's port for clients. */
 export const CLIENT_PORT = 9092;
@@ -18,7 +18,7 @@ export const EVERY_ADDRESS: ReadonlySet<string> = new Set(['', '0.0.0.0', '::'])
 /** In the first log dir of a machine that others can reach. */
 export const MACHINE_FILE = 'machine.json';
 export const FIRST_MACHINE = 1;
-const IDS_OF_A_MACHINE = MOST_NODES + 1;
+const IDS_OF_A_MACHINE = MAX_NODES + 1;
 
 /** A machine that other machines can reach. */
 export interface Machine {
@@ -160,8 +160,8 @@ function portAfter({ ofListeners, ofHttp }: ReturnType<typeof portsOf>): number 
 function portStep(ports: readonly number[]): number {
   const used = ports.filter((port) => port > 0);
   const distances = used.flatMap((port) => used.map((other) => other - port)).filter((distance) => distance > 0);
-  for (let step = LEAST_PORT_STEP; ; step++) {
-    if (!distances.some((distance) => distance % step === 0 && distance / step < MOST_NODES)) return step;
+  for (let step = MIN_PORT_STEP; ; step++) {
+    if (!distances.some((distance) => distance % step === 0 && distance / step < MAX_NODES)) return step;
   }
 }
 

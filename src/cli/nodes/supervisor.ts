@@ -26,8 +26,8 @@ export interface SupervisorOptions {
 }
 
 /** The pause before a node is started again. It doubles while the node dies soon after its start. */
-const SHORTEST_PAUSE_MS = 100;
-const LONGEST_PAUSE_MS = 10_000;
+const MIN_PAUSE_MS = 100;
+const MAX_PAUSE_MS = 10_000;
 /** A node that ran for this time has recovered. */
 const STEADY_MS = 60_000;
 
@@ -71,7 +71,7 @@ export class Supervisor {
 
   async #keep(nodeId: number): Promise<void> {
     const { clock, logger, launch } = this.#options;
-    for (let pauseMs = SHORTEST_PAUSE_MS; !this.#isStopping; pauseMs = Math.min(pauseMs * 2, LONGEST_PAUSE_MS)) {
+    for (let pauseMs = MIN_PAUSE_MS; !this.#isStopping; pauseMs = Math.min(pauseMs * 2, MAX_PAUSE_MS)) {
       const startedMs = clock.monotonic();
       const process = launch(nodeId);
       this.#running.set(nodeId, process);
@@ -97,7 +97,7 @@ export class Supervisor {
         }
         return;
       }
-      if (clock.monotonic() - startedMs >= STEADY_MS) pauseMs = SHORTEST_PAUSE_MS;
+      if (clock.monotonic() - startedMs >= STEADY_MS) pauseMs = MIN_PAUSE_MS;
       logger.error({ node: nodeId }, `node ${nodeId} ${how}; it starts again in ${pauseMs / 1000} s`);
       await this.#pause(pauseMs);
     }

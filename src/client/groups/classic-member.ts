@@ -142,9 +142,9 @@ export class ClassicMember implements MemberProtocol {
         protocolType: PROTOCOL_TYPE,
         protocols: [{ name: ASSIGNOR, metadata: writeSubscription(topics) }],
       },
-      (answer) => {
-        if (answer.memberId !== '') this.#memberId = answer.memberId;
-        throwIfFailed(answer, `joining group ${groupId}`);
+      (response) => {
+        if (response.memberId !== '') this.#memberId = response.memberId;
+        throwIfFailed(response, `joining group ${groupId}`);
       },
       { timeoutMs: REBALANCE_TIMEOUT_MS + 5000 },
     );
@@ -163,7 +163,7 @@ export class ClassicMember implements MemberProtocol {
         protocolName: ASSIGNOR,
         assignments: isLeader ? await this.#leader.assign(joined.members) : [],
       },
-      (answer) => throwIfFailed(answer, `group ${groupId}`),
+      (response) => throwIfFailed(response, `group ${groupId}`),
       { timeoutMs: REBALANCE_TIMEOUT_MS + 5000 },
     );
     return readAssignment(synced.assignment);
@@ -208,8 +208,8 @@ export class ClassicMember implements MemberProtocol {
     const { groupId } = this.#options;
     const body = { groupId, generationId: this.#generationId, memberId: this.#memberId };
     try {
-      const answer = await (await this.#cluster.coordinator(groupId)).send(HEARTBEAT, body);
-      return errorOf(answer, `group ${groupId}`);
+      const response = await (await this.#cluster.coordinator(groupId)).send(HEARTBEAT, body);
+      return errorOf(response, `group ${groupId}`);
     } catch (failure) {
       if (failure instanceof KafkaError) return failure;
       if (failure instanceof ConnectionError) return null;

@@ -35,7 +35,7 @@ export async function committedOffsets(
   if (partitions?.length === 0) return new Map();
   const topics =
     partitions === null ? null : byTopic(partitions).map(([name, partitionIndexes]) => ({ name, partitionIndexes }));
-  const answer = await cluster.toCoordinator(
+  const response = await cluster.toCoordinator(
     groupId,
     OFFSET_FETCH,
     { groupId, topics, requireStable: isStable },
@@ -47,7 +47,7 @@ export async function committedOffsets(
     },
     { maxVersion: OFFSET_FETCH_VERSION },
   );
-  return new Map(offsetsIn(answer.topics).map((each) => [partitionName(each), each]));
+  return new Map(offsetsIn(response.topics).map((each) => [partitionName(each), each]));
 }
 
 /** The committed offsets of several groups of one coordinator. Leaves out groups that the user may not read. */
@@ -129,8 +129,8 @@ export async function commitOffsets(
     groupId,
     OFFSET_COMMIT,
     { groupId, ...committerFields(committer), topics },
-    (answer) => {
-      for (const each of answer.topics.flatMap(({ partitions }) => partitions)) {
+    (response) => {
+      for (const each of response.topics.flatMap(({ partitions }) => partitions)) {
         if (passesGone && each.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) continue;
         throwIfFailed(each, `the offsets of group ${groupId}`);
       }

@@ -201,7 +201,7 @@ export class ConsumerMember implements MemberProtocol {
     const claimed = new Map([...this.#owned, ...this.#assigned]);
     const ids = Array.from(claimed.values(), ({ topicId, partition }) => ({ topic: topicId, partition }));
     this.#hasSent = true;
-    const answer = await this.#coordinator.send(HEARTBEAT, {
+    const response = await this.#coordinator.send(HEARTBEAT, {
       groupId,
       memberId: this.#memberId,
       memberEpoch,
@@ -209,12 +209,12 @@ export class ConsumerMember implements MemberProtocol {
       subscribedTopicNames: [...topics],
       topicPartitions: byTopic(ids).map(([topicId, partitions]) => ({ topicId, partitions })),
     });
-    throwIfFailed(answer, `group ${groupId}`);
-    const assigned = await this.#withNames(answer.assignment?.topicPartitions, topics);
+    throwIfFailed(response, `group ${groupId}`);
+    const assigned = await this.#withNames(response.assignment?.topicPartitions, topics);
     // A commit may have shown meanwhile that the member was removed.
     if (memberEpoch !== this.#epoch) return;
-    this.#epoch = answer.memberEpoch;
-    this.#intervalMs = answer.heartbeatIntervalMs;
+    this.#epoch = response.memberEpoch;
+    this.#intervalMs = response.heartbeatIntervalMs;
     this.#assigned = assigned;
   }
 

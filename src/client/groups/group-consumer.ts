@@ -12,7 +12,7 @@ const AUTO_COMMIT_INTERVAL_MS = 5000;
 /** The pause between polls of a member without partitions. */
 const IDLE_PAUSE_MS = 300;
 /** As long as a fetch waits. The group may be waiting for other members that are polled in the same loop. */
-const LONGEST_JOIN_WAIT_MS = 500;
+const MAX_JOIN_WAIT_MS = 500;
 
 export interface GroupConsumerOptions extends PartitionReaderOptions {
   readonly groupId: string;
@@ -158,7 +158,7 @@ export class GroupConsumer {
   async #joinOrLate(): Promise<void> {
     let timer: Timer | undefined;
     const late = new Promise<void>((resolve) => {
-      timer = this.#cluster.ports.clock.after(LONGEST_JOIN_WAIT_MS, resolve);
+      timer = this.#cluster.ports.clock.after(MAX_JOIN_WAIT_MS, resolve);
     });
     await Promise.race([this.#joining, late]);
     timer?.cancel();

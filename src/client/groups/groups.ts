@@ -53,9 +53,9 @@ export function listGroups(cluster: Cluster): Promise<ListedGroup[]> {
 }
 
 async function groupsAt(link: BrokerLink, coordinator: number): Promise<ListedGroup[]> {
-  const answer = await link.send(LIST_GROUPS, {});
-  throwIfFailed(answer, `groups of broker ${coordinator}`);
-  return answer.groups.map(({ groupId, groupType, groupState: state, protocolType }) => {
+  const response = await link.send(LIST_GROUPS, {});
+  throwIfFailed(response, `groups of broker ${coordinator}`);
+  return response.groups.map(({ groupId, groupType, groupState: state, protocolType }) => {
     const type = groupType === '' ? 'classic' : groupType.toLowerCase();
     return { groupId, type, protocolType, state, coordinator };
   });

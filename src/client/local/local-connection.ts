@@ -1,4 +1,4 @@
-import type { AnswerTurn, Connection, SecurityProtocol } from '../../common/net/connection.ts';
+import type { Connection, ResponseTurn, SecurityProtocol } from '../../common/net/connection.ts';
 import { queueMicrotask } from '../../common/platform/microtasks.ts';
 
 /** The identity of a client without a socket, as handlers, ACLs and logs see it. */
@@ -64,7 +64,7 @@ export class LocalConnection implements Connection {
  * The place of a request among the answers. It is always its turn, since there is no socket to wait for. The broker
  * limits the memory of fetches.
  */
-export class LocalTurn implements AnswerTurn {
+export class LocalTurn implements ResponseTurn {
   readonly takesFiles = false;
   readonly #connection: LocalConnection;
   #onSent: (() => void)[] = [];

@@ -63,11 +63,11 @@ export class LocalRequests {
       signal.addEventListener('abort', close, { once: true });
       connection.onClose(this.#connection.onClose(close));
     }
-    const answer = this.#send(connection, request, response, version, body, signal);
-    this.#underWay.set(answer, connection);
-    const forget = (): void => void this.#underWay.delete(answer);
-    answer.then(forget, forget);
-    return answer;
+    const result = this.#send(connection, request, response, version, body, signal);
+    this.#underWay.set(result, connection);
+    const forget = (): void => void this.#underWay.delete(result);
+    result.then(forget, forget);
+    return result;
   }
 
   onClose(callback: () => void): void {
@@ -92,16 +92,16 @@ export class LocalRequests {
     signal?.throwIfAborted();
     if (this.#connection.isClosed) throw disconnected(request, this.#connection.closedBecause);
     const frame = this.#encode(request, version, body);
-    const answer = this.#answer(frame, connection, request, signal).then((bytes) =>
+    const result = this.#response(frame, connection, request, signal).then((bytes) =>
       decodeResponse(response, version, bytes),
     );
     return signal === undefined
-      ? answer
-      : unlessAborted(answer, signal, () => connection.close('the request was cancelled'));
+      ? result
+      : unlessAborted(result, signal, () => connection.close('the request was cancelled'));
   }
 
   /** Copied, because the records are in memory that is reused afterwards. */
-  async #answer(
+  async #response(
     frame: Buffer,
     connection: LocalConnection,
     request: Message,
@@ -109,16 +109,16 @@ export class LocalRequests {
   ): Promise<Buffer> {
     const turn = new LocalTurn(connection);
     try {
-      let answer: Buffer | null;
+      let response: Buffer | null;
       try {
         const parts = await this.#options.serve(frame, connection, turn);
-        answer = parts === null ? null : Buffer.concat(inMemory(parts));
+        response = parts === null ? null : Buffer.concat(inMemory(parts));
       } catch (cause) {
         throw disconnected(request, cause instanceof Error ? cause.message : String(cause), cause);
       }
       signal?.throwIfAborted();
-      if (answer === null) throw disconnected(request, connection.closedBecause ?? 'it was not answered');
-      return answer;
+      if (response === null) throw disconnected(request, connection.closedBecause ?? 'it was not answered');
+      return response;
     } finally {
       turn.gone();
     }

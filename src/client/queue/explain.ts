@@ -32,7 +32,7 @@ function adviceFor(failure: ConnectionError, { bootstrapServers, tls, sasl }: Cl
   if (failure.received?.toString('latin1').startsWith('HTTP'))
     return 'An HTTP server answers there: use the port for Kafka clients.';
   // The first request on a connection.
-  if (failure.isUnanswered && !failure.message.includes('ApiVersions')) return '';
+  if (failure.isWithoutResponse && !failure.message.includes('ApiVersions')) return '';
   const missing = [...(tls === undefined ? ['ssl'] : []), ...(sasl === undefined ? ['sasl'] : [])];
   return missing.length === 0 ? '' : `The listener may need the option ${missing.join(' or ')}.`;
 }

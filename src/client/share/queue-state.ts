@@ -13,7 +13,7 @@ import { EARLIEST, groupByLeader, LATEST, listOffsetsOnce, partitionName } from 
 import { CONFIG_OF } from './queue-settings.ts';
 import { DESCRIBE_SHARE_OFFSETS, shareOffsets } from './share-offsets.ts';
 
-const MOST_LISTED = 20;
+const MAX_LISTED = 20;
 
 type Deliveries = NonNullable<
   Decoded<
@@ -99,7 +99,7 @@ export async function describeQueue(cluster: Cluster, groupId: string): Promise<
         inFlight: totalOf(holders.filter(({ memberId }) => memberId === member).map(({ count }) => count)) ?? 0,
       })),
     partitions,
-    deliveredOften: often.sort((a, b) => b.deliveryCount - a.deliveryCount).slice(0, MOST_LISTED),
+    deliveredOften: often.sort((a, b) => b.deliveryCount - a.deliveryCount).slice(0, MAX_LISTED),
   };
 }
 
@@ -143,8 +143,8 @@ async function deliveriesOf(
     const topics = byTopic(led).map(([topicName, indexes]) => ({ topicName, partitions: indexes }));
     const body = { groups: [{ groupId, topics }], asksLeader: true };
     const { groups } = await cluster.toLeader(leader, led, DESCRIBE_SHARE_OFFSETS, body);
-    for (const { topicName: topic, partitions: answers } of groups[0]?.topics ?? []) {
-      for (const { partitionIndex: partition, deliveries } of answers) {
+    for (const { topicName: topic, partitions: responses } of groups[0]?.topics ?? []) {
+      for (const { partitionIndex: partition, deliveries } of responses) {
         if (deliveries === null) cluster.forgetLeader(topic, partition);
         else found.set(partitionName({ topic, partition }), deliveries);
       }

@@ -123,8 +123,8 @@ export class ShareMember {
     if (this.#isStopped) return 0;
     // With the topics, each answer has the assignment. So a lost answer does no harm.
     const body = { groupId, memberId: this.memberId, memberEpoch, subscribedTopicNames: [...topics] };
-    const answer = await coordinator.send(HEARTBEAT, body);
-    const error = errorOf(answer, `group ${groupId}`);
+    const response = await coordinator.send(HEARTBEAT, body);
+    const error = errorOf(response, `group ${groupId}`);
     if (error !== null && memberEpoch !== JOIN_EPOCH && FORGOTTEN.includes(error.error)) {
       this.#epoch = JOIN_EPOCH;
       this.#assignment = new Set();
@@ -137,12 +137,12 @@ export class ShareMember {
     }
     if (error !== null) throw error;
     this.#hasJoined = true;
-    this.#epoch = answer.memberEpoch;
-    const assigned = answer.assignment?.topicPartitions.flatMap(({ topicId, partitions }) =>
+    this.#epoch = response.memberEpoch;
+    const assigned = response.assignment?.topicPartitions.flatMap(({ topicId, partitions }) =>
       partitions.map((partition) => keyOf({ topicId, partition })),
     );
     if (assigned !== undefined) this.#assignment = new Set(assigned);
-    return answer.heartbeatIntervalMs;
+    return response.heartbeatIntervalMs;
   }
 }
 

@@ -81,9 +81,9 @@ export async function alterShareOffsets(
       .filter(({ topic }) => topic === topicName)
       .map(({ partition, offset }) => ({ partitionIndex: partition, startOffset: offset })),
   }));
-  await cluster.toCoordinator(groupId, ALTER_SHARE_OFFSETS, { groupId, topics }, (answer) => {
-    throwIfFailed(answer, `group ${groupId}`);
-    for (const { topicName, partitions } of answer.responses) {
+  await cluster.toCoordinator(groupId, ALTER_SHARE_OFFSETS, { groupId, topics }, (response) => {
+    throwIfFailed(response, `group ${groupId}`);
+    for (const { topicName, partitions } of response.responses) {
       for (const each of partitions) throwIfFailed(each, `${topicName}-${each.partitionIndex}`);
     }
   });

@@ -160,18 +160,18 @@ export class ShareSession {
       if (link === this.#link) this.#loseAll(failure);
     };
     const options = body.shareSessionEpoch === FIRST_EPOCH ? { opensSession: true, onClose } : {};
-    const answer = await link.send(SHARE_FETCH, body, options);
-    throwIfFailed(answer, `group ${groupId}`);
+    const response = await link.send(SHARE_FETCH, body, options);
+    throwIfFailed(response, `group ${groupId}`);
     this.#partitions = wanted;
     const errors: [SharePartition, KafkaError][] = [];
-    for (const { topicId, partitions: answers } of answer.responses) {
-      for (const each of answers) {
+    for (const { topicId, partitions: responses } of response.responses) {
+      for (const each of responses) {
         const partition = wanted.get(keyOf({ topicId, partition: each.partitionIndex }));
         if (partition === undefined) continue;
         try {
           throwIfFailed(each, `ShareFetch of ${partitionName(partition)}`);
           if (each.acquiredRecords.length === 0) continue;
-          this.#packed.push(this.#lockAll(partition, each, answer.acquisitionLockTimeoutMs));
+          this.#packed.push(this.#lockAll(partition, each, response.acquisitionLockTimeoutMs));
         } catch (failure) {
           const error = requestError(failure);
           errors.push([partition, error]);
@@ -218,15 +218,15 @@ export class ShareSession {
     return epoch;
   }
 
-  #lockAll(partition: SharePartition, answer: FetchedPartition, durationMs: number): Packed {
+  #lockAll(partition: SharePartition, response: FetchedPartition, durationMs: number): Packed {
     const records: Packed['records'] = [];
-    for (const { firstOffset, lastOffset, deliveryCount } of answer.acquiredRecords) {
+    for (const { firstOffset, lastOffset, deliveryCount } of response.acquiredRecords) {
       for (let offset = firstOffset; offset <= lastOffset; offset++) {
         records.push({ deliveryCount, lock: this.#lock(partition, offset, durationMs) });
       }
     }
     records.sort((a, b) => a.lock.offset - b.lock.offset);
-    return { partition, batches: answer.records ?? Buffer.alloc(0), records };
+    return { partition, batches: response.records ?? Buffer.alloc(0), records };
   }
 
   /** The broker notices by itself if this acknowledgement fails: the lock expires. */
@@ -296,7 +296,7 @@ export class ShareSession {
   async #acknowledge(byPartition: ReadonlyMap<string, Acknowledgement[]>): Promise<void> {
     const { groupId, memberId } = this.#options;
     const lists = [...byPartition.values()];
-    const answer = await this.#link!.send(SHARE_ACKNOWLEDGE, {
+    const response = await this.#link!.send(SHARE_ACKNOWLEDGE, {
       groupId,
       memberId,
       shareSessionEpoch: this.#nextEpoch(),
@@ -306,9 +306,9 @@ export class ShareSession {
         return [partition, { partitionIndex: partition.partition, acknowledgementBatches: rangesOf(list) }];
       }),
     });
-    throwIfFailed(answer, `group ${groupId}`);
+    throwIfFailed(response, `group ${groupId}`);
     const results = new Map(
-      answer.responses.flatMap(({ topicId, partitions }) =>
+      response.responses.flatMap(({ topicId, partitions }) =>
         partitions.map((each) => [keyOf({ topicId, partition: each.partitionIndex }), each] as const),
       ),
     );
@@ -322,7 +322,7 @@ export class ShareSession {
         continue;
       }
       for (const { lock, type, resolve, reject } of list) {
-        if (type === 'renew') lock.extend(answer.acquisitionLockTimeoutMs || lock.durationMs);
+        if (type === 'renew') lock.extend(response.acquisitionLockTimeoutMs || lock.durationMs);
         else lock.confirm();
         if (type === 'renew' && lock.refusal !== undefined) reject(lock.refusal);
         else resolve();

@@ -65,8 +65,8 @@ export class Transaction {
         groupId,
         TXN_OFFSET_COMMIT,
         { transactionalId: transactionalId ?? '', groupId, ...identity, ...committerFields(committer), topics },
-        (answer) => {
-          for (const each of answer.topics.flatMap(({ partitions }) => partitions)) {
+        (response) => {
+          for (const each of response.topics.flatMap(({ partitions }) => partitions)) {
             throwIfFailed(each, `the offsets of group ${groupId}`);
           }
         },

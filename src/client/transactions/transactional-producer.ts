@@ -63,7 +63,7 @@ export class TransactionalProducer {
         transactionalId,
         END_TXN,
         request,
-        (answer) => throwIfFailed(answer, `EndTxn of ${transactionalId}`),
+        (response) => throwIfFailed(response, `EndTxn of ${transactionalId}`),
         { kind: 'transaction' },
       );
     producer.nextTransaction(await send());

@@ -2,7 +2,7 @@
  * Rejects as soon as the signal is aborted, after a call of `cancel`. Responses that depend on other clients, as for
  * JoinGroup, may come much later.
  */
-export function unlessAborted<T>(answer: Promise<T>, signal: AbortSignal, cancel: () => void = () => {}): Promise<T> {
+export function unlessAborted<T>(response: Promise<T>, signal: AbortSignal, cancel: () => void = () => {}): Promise<T> {
   return new Promise((resolve, reject) => {
     const abort = (): void => {
       cancel();
@@ -11,6 +11,6 @@ export function unlessAborted<T>(answer: Promise<T>, signal: AbortSignal, cancel
     const settled = (): void => signal.removeEventListener('abort', abort);
     if (signal.aborted) abort();
     signal.addEventListener('abort', abort, { once: true });
-    answer.then(resolve, reject).then(settled);
+    response.then(resolve, reject).then(settled);
   });
 }

@@ -8,7 +8,7 @@
  */
 
 /** Smaller buffers are not pooled: Node allocates them cheaply. */
-export const SMALLEST_POOLED_BYTES = 16 * 1024;
+export const MIN_POOLED_BYTES = 16 * 1024;
 /** Sizes between two powers of two. With four, a buffer takes at most a quarter more memory than requested. */
 const STEPS_PER_OCTAVE = 4;
 /** Enough for a consumer that reads 48 partitions, 1 MB from each. */
@@ -45,7 +45,7 @@ export class BufferPool {
 
   /** A buffer of `bytes` bytes with arbitrary contents. The caller is its only owner. */
   take(bytes: number): Buffer {
-    if (bytes < SMALLEST_POOLED_BYTES || bytes > this.#maxFreeBytes) return Buffer.allocUnsafe(bytes);
+    if (bytes < MIN_POOLED_BYTES || bytes > this.#maxFreeBytes) return Buffer.allocUnsafe(bytes);
     const memoryBytes = memoryFor(bytes);
     let slab = this.#free.get(memoryBytes)?.pop();
     if (slab === undefined) {
@@ -98,7 +98,7 @@ export class BufferPool {
   }
 
   #slabOf({ buffer }: Buffer): Slab | undefined {
-    return buffer.byteLength < SMALLEST_POOLED_BYTES ? undefined : this.#slabs.get(buffer);
+    return buffer.byteLength < MIN_POOLED_BYTES ? undefined : this.#slabs.get(buffer);
   }
 }
 

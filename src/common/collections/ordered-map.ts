@@ -3,7 +3,7 @@
  * Tarjan, "Deletion without rebalancing in multiway search trees"). This keeps deletion from the front cheap, which is
  * the usual one here. The height stays logarithmic in the number of insertions.
  */
-const MOST_KEYS = 32;
+const MAX_KEYS = 32;
 
 interface Leaf<K, V> {
   readonly isLeaf: true;
@@ -157,14 +157,14 @@ export class OrderedMap<K, V> {
       node.keys.splice(at, 0, key);
       node.values.splice(at, 0, value);
       this.#size++;
-      return node.keys.length > MOST_KEYS ? splitLeaf(node) : undefined;
+      return node.keys.length > MAX_KEYS ? splitLeaf(node) : undefined;
     }
     const at = this.#upperBound(node.keys, key);
     const split = this.#insert(node.children[at]!, key, value);
     if (split === undefined) return undefined;
     node.keys.splice(at, 0, split.separator);
     node.children.splice(at + 1, 0, split.right);
-    return node.keys.length > MOST_KEYS ? splitBranch(node) : undefined;
+    return node.keys.length > MAX_KEYS ? splitBranch(node) : undefined;
   }
 
   /** Returns whether the node is empty now. */

@@ -32,7 +32,7 @@ export class ConnectionError extends Error {
   /** The first bytes, if the server did not speak Kafka's protocol. */
   readonly received: Buffer | undefined;
   /** Whether the server accepted the connection, and did not answer a request in time. */
-  readonly isUnanswered: boolean;
+  readonly isWithoutResponse: boolean;
   /** Whether the connection, with its TLS handshake, was not established in time. */
   readonly isConnectTimeout: boolean;
 
@@ -40,13 +40,13 @@ export class ConnectionError extends Error {
     message: string,
     options?: ErrorOptions & {
       readonly received?: Buffer;
-      readonly isUnanswered?: boolean;
+      readonly isWithoutResponse?: boolean;
       readonly isConnectTimeout?: boolean;
     },
   ) {
     super(message, options);
     this.received = options?.received;
-    this.isUnanswered = options?.isUnanswered ?? false;
+    this.isWithoutResponse = options?.isWithoutResponse ?? false;
     this.isConnectTimeout = options?.isConnectTimeout ?? false;
   }
 

@@ -61,7 +61,7 @@ export interface Connection {
 }
 
 /** A request's place in the order of answers. Lets a request delay large answers until they can be sent. */
-export interface AnswerTurn {
+export interface ResponseTurn {
   /**
    * Waits until all earlier requests of the connection are answered and the client has taken these answers, except for
    * `NetLimits.writeHighWaterBytes`. Returns false if the connection was closed meanwhile.
@@ -92,8 +92,8 @@ export interface AnswerTurn {
 export type FrameHandler = (
   frame: Buffer,
   connection: Connection,
-  turn: AnswerTurn,
-) => PromiseLike<FrameAnswer> | FrameAnswer;
+  turn: ResponseTurn,
+) => PromiseLike<FrameResponse> | FrameResponse;
 
 /** A response with its header, without its size; null for no response (acks=0). */
-export type FrameAnswer = readonly MessagePart[] | null;
+export type FrameResponse = readonly MessagePart[] | null;

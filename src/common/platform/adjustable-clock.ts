@@ -25,7 +25,7 @@ const FIRST_ROUND_MS = 5_000;
 /** Turns of the event loop for the work that a round of upkeep starts, such as deleting segments. */
 const ROUND_TURNS = 20;
 /** During an advance. A chain of timers without delay would never reach its end otherwise. */
-const SHORTEST_DELAY_MS = 0.001;
+const MIN_DELAY_MS = 0.001;
 
 /** The system's time, which a test can move ahead. */
 export class AdjustableClock implements Clock {
@@ -51,7 +51,7 @@ export class AdjustableClock implements Clock {
   }
 
   after(delayMs: number, callback: () => void, kind: TimerKind = 'deadline'): Timer {
-    const dueMs = this.monotonic() + Math.max(delayMs, this.#paused === undefined ? 0 : SHORTEST_DELAY_MS);
+    const dueMs = this.monotonic() + Math.max(delayMs, this.#paused === undefined ? 0 : MIN_DELAY_MS);
     const timer: AdjustableTimer = { dueMs, order: this.#order++, kind, callback, inner: NO_TIMER };
     this.#timers.add(timer);
     if (this.#paused === undefined) this.#arm(timer);

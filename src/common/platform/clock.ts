@@ -27,7 +27,7 @@ export interface Clock {
 }
 
 /** Node's timers cannot have longer delays. */
-const LONGEST_DELAY_MS = 2 ** 31 - 1;
+const MAX_DELAY_MS = 2 ** 31 - 1;
 
 export class SystemClock implements Clock {
   now(): number {
@@ -41,7 +41,7 @@ export class SystemClock implements Clock {
   after(delayMs: number, callback: () => void): Timer {
     let handle: NodeJS.Timeout;
     const arm = (remainingMs: number): void => {
-      const step = Math.min(Math.max(remainingMs, 0), LONGEST_DELAY_MS);
+      const step = Math.min(Math.max(remainingMs, 0), MAX_DELAY_MS);
       handle = setTimeout(() => {
         if (remainingMs > step) arm(remainingMs - step);
         else callback();

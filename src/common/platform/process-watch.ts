@@ -107,7 +107,7 @@ export async function loopDelayMs(): Promise<number> {
 export interface ProcFigures {
   readonly openFiles: number;
   /** The soft limit. */
-  readonly mostFiles: number;
+  readonly maxFiles: number;
   readonly virtualBytes: number;
   readonly dataBytes: number;
   readonly threads: number;
@@ -128,7 +128,7 @@ export async function procFigures(): Promise<ProcFigures | null> {
     return {
       // Listing the directory opens one more descriptor.
       openFiles: open.length - 1,
-      mostFiles: most === undefined ? Number.POSITIVE_INFINITY : Number(most),
+      maxFiles: most === undefined ? Number.POSITIVE_INFINITY : Number(most),
       virtualBytes: kibibytes('VmSize') * 1024,
       dataBytes: kibibytes('VmData') * 1024,
       threads: Number(/^Threads:\s+(\d+)/m.exec(status)?.[1]),

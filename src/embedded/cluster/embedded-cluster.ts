@@ -16,7 +16,7 @@ import { CLIENTS } from './cluster-network.ts';
 import { type ClusterBroker, type ClusterNode, type ClusterParts, OWN_CLIENT_ID } from './cluster-node.ts';
 
 /** How long the cluster's own client repeats a request. */
-const PATIENCE_MS = 30_000;
+const TIMEOUT_MS = 30_000;
 /** The pause before it does. No load of many clients has to be spread in a test. */
 const RETRY_MS = 50;
 /** A busy machine may need as long for the start. */
@@ -75,7 +75,7 @@ export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
     const config = {
       ...clientConfig(new Map(), () => ''),
       clientId: OWN_CLIENT_ID,
-      apiTimeoutMs: PATIENCE_MS,
+      apiTimeoutMs: TIMEOUT_MS,
       retryBackoffMaxMs: RETRY_MS,
       bootstrapServers: this.addresses.map(parseAddress),
     };

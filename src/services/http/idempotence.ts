@@ -7,7 +7,7 @@ import { FairEviction } from '../../common/collections/fair-eviction.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import { jsonText } from './json-values.ts';
 
-export interface KeptAnswer {
+export interface KeptResponse {
   readonly status: number;
   /** The answer as JSON. */
   readonly text: string;
@@ -15,7 +15,7 @@ export interface KeptAnswer {
 
 /** The result of a request. */
 export interface Outcome<Unfinished> {
-  readonly answer: KeptAnswer | Error;
+  readonly response: KeptResponse | Error;
   /** The state from which a repeat continues. Undefined if the request is complete; a repeat then gets the answer. */
   readonly unfinished?: Unfinished | undefined;
 }
@@ -74,7 +74,7 @@ export class Idempotence<Unfinished = never> {
     request: unknown,
     work: (unfinished: Unfinished | undefined) => Promise<Outcome<Unfinished>>,
     client = '',
-  ): Promise<KeptAnswer & { readonly isRepeat: boolean }> {
+  ): Promise<KeptResponse & { readonly isRepeat: boolean }> {
     this.#forgetOld();
     const text = jsonText(request, 'the body');
     const fingerprint = createHash('sha256').update(text).digest('base64');
@@ -83,7 +83,7 @@ export class Idempotence<Unfinished = never> {
       if (known.fingerprint !== fingerprint) {
         throw new OtherRequestError('the idempotency key was already used for another request');
       }
-      if (known.unfinished === undefined) return { ...answerOf(await known.outcome), isRepeat: true };
+      if (known.unfinished === undefined) return { ...responseOf(await known.outcome), isRepeat: true };
       this.#forget(key, known);
     }
     const outcome = work(known?.unfinished);
@@ -98,16 +98,16 @@ export class Idempotence<Unfinished = never> {
     this.#grow(entry, ENTRY_BYTES + key.length);
     this.#forgetOld();
     try {
-      const { answer, unfinished } = await outcome;
-      if (unfinished === undefined && answer instanceof Error) throw answer;
+      const { response, unfinished } = await outcome;
+      if (unfinished === undefined && response instanceof Error) throw response;
       // `clear` may have removed the entry meanwhile.
-      if (this.#entries.get(key) !== entry) return { ...answerOf({ answer }), isRepeat: false };
+      if (this.#entries.get(key) !== entry) return { ...responseOf({ response }), isRepeat: false };
       entry.unfinished = unfinished;
       entry.endsMs = this.#clock.monotonic() + this.#limits.keepMs;
       // The unfinished state is about as large as the request.
       this.#grow(
         entry,
-        (answer instanceof Error ? 0 : answer.text.length) + (unfinished === undefined ? 0 : text.length),
+        (response instanceof Error ? 0 : response.text.length) + (unfinished === undefined ? 0 : text.length),
       );
       this.#evictable.add(client, key, entry.bytes);
       this.#forgetOld();
@@ -115,7 +115,7 @@ export class Idempotence<Unfinished = never> {
       this.#forget(key, entry);
       throw failure;
     }
-    return { ...answerOf(await outcome), isRepeat: false };
+    return { ...responseOf(await outcome), isRepeat: false };
   }
 
   /** Also forgets running requests. */
@@ -152,7 +152,7 @@ export class Idempotence<Unfinished = never> {
   }
 }
 
-function answerOf({ answer }: Outcome<unknown>): KeptAnswer {
-  if (answer instanceof Error) throw answer;
-  return answer;
+function responseOf({ response }: Outcome<unknown>): KeptResponse {
+  if (response instanceof Error) throw response;
+  return response;
 }

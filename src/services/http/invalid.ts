@@ -11,7 +11,7 @@ interface Schema {
   readonly examples?: readonly unknown[];
 }
 
-const LONGEST_SHOWN = 60;
+const MAX_SHOWN = 60;
 
 /**
  * Makes an INVALID_REQUEST from Ajv's errors. Ajv must run with `verbose`.
@@ -76,5 +76,5 @@ function shown(value: unknown): string {
   if (Array.isArray(value)) return 'a list';
   if (typeof value === 'object' && value !== null) return 'an object';
   if (typeof value !== 'string') return String(value);
-  return JSON.stringify(value.length > LONGEST_SHOWN ? `${value.slice(0, LONGEST_SHOWN)}…` : value);
+  return JSON.stringify(value.length > MAX_SHOWN ? `${value.slice(0, MAX_SHOWN)}…` : value);
 }

@@ -23,7 +23,7 @@ interface Context {
 }
 
 const LOGIN_CHECK_MS = 1_000;
-const MOST_STEPS = 20;
+const MAX_STEPS = 20;
 
 /** One operation runs at a time. Two would plan against each other, and replace each other's throttle. */
 export class OperationRunner {
@@ -91,7 +91,7 @@ export class OperationRunner {
       this.#update(progress);
     } else if (event.type !== 'plan') {
       const text = event.type === 'step' ? event.text : event.finding.text;
-      this.#update({ steps: [...this.#last!.steps, text].slice(-MOST_STEPS) });
+      this.#update({ steps: [...this.#last!.steps, text].slice(-MAX_STEPS) });
     }
   }
 

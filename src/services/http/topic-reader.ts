@@ -115,7 +115,7 @@ export class TopicReader implements MessageReader {
         this.#hasRest = false;
         return [];
       }
-      const answers = await client.fetch({
+      const responses = await client.fetch({
         partitions: order.map(([partition, offset]) => ({ topic, partition, offset })),
         maxBytes: limits.maxBytes,
         // One more, to know whether there are more.
@@ -125,7 +125,7 @@ export class TopicReader implements MessageReader {
         signal: limits.signal,
         wants: limits.wants,
       });
-      const fetched = answers.map((answer) => this.#cut(answer));
+      const fetched = responses.map((response) => this.#cut(response));
       const failed = fetched.find(({ error }) => error !== null);
       if (failed?.error != null) throw failed.error;
       const messages = byTurns(

@@ -47,7 +47,7 @@ interface Encoded {
 
 const PARTS = ['key', 'value'] as const;
 /** Readers wait this long for the schemas, and then get bytes. */
-const DECODE_PATIENCE_MS = 2000;
+const DECODE_TIMEOUT_MS = 2000;
 /** How much longer the text of the largest value may be. */
 const MAX_GROWTH = 8;
 /** How long the text of a small value may be: this many characters for each byte, and some more. */
@@ -84,7 +84,7 @@ export class SchemaValues {
     return new SchemaValues(
       registry,
       options,
-      await registry.store.read(cluster, suffices, messages && DECODE_PATIENCE_MS),
+      await registry.store.read(cluster, suffices, messages && DECODE_TIMEOUT_MS),
     );
   }
 

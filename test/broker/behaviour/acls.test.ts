@@ -164,14 +164,14 @@ describe('without an entry that allows it', () => {
     const produce = async (name: string) => {
       const records = buildBatch([{ timestamp: 1, key: null, value: Buffer.from('v') }]);
       const topicData = [{ name, partitionData: [{ index: 0, records }] }];
-      const answer = await client.request(api.produce, 12, { acks: -1, timeoutMs: NEVER_MS, topicData });
-      return answer.responses[0]?.partitionResponses[0]?.errorCode;
+      const response = await client.request(api.produce, 12, { acks: -1, timeoutMs: NEVER_MS, topicData });
+      return response.responses[0]?.partitionResponses[0]?.errorCode;
     };
     expect([await produce('orders'), await produce('secret')]).toEqual([NONE, TOPIC_AUTHORIZATION_FAILED]);
     const fetch = async (topic: string) => {
       const topics = [{ topic, partitions: [{ partition: 0, partitionMaxBytes: 1000 }] }];
-      const answer = await client.request(api.fetch, 12, { maxWaitMs: 0, minBytes: 1, sessionEpoch: -1, topics });
-      return answer.responses[0]?.partitions[0]?.errorCode;
+      const response = await client.request(api.fetch, 12, { maxWaitMs: 0, minBytes: 1, sessionEpoch: -1, topics });
+      return response.responses[0]?.partitions[0]?.errorCode;
     };
     expect(await fetch('orders')).toBe(TOPIC_AUTHORIZATION_FAILED);
     const { topics } = await client.request(api.metadata, 12, {
@@ -201,14 +201,14 @@ describe('without an entry that allows it', () => {
     const { client } = await guarded({ resourceName: 'orders' }, { ...ADMIN, principal: 'User:broker' });
     const topics = [{ topic: 'orders', partitions: [{ partition: 0, partitionMaxBytes: 1000 }] }];
     const fetchAs = async (replicaId: number) => {
-      const answer = await client.request(api.fetch, 12, {
+      const response = await client.request(api.fetch, 12, {
         replicaId,
         maxWaitMs: 0,
         minBytes: 1,
         sessionEpoch: -1,
         topics,
       });
-      return answer.responses[0]?.partitions[0]?.errorCode;
+      return response.responses[0]?.partitions[0]?.errorCode;
     };
     expect([await fetchAs(-1), await fetchAs(1)]).toEqual([NONE, TOPIC_AUTHORIZATION_FAILED]);
     const broker = await (await guarded({ ...ADMIN, operation: AclOperation.CLUSTER_ACTION })).client.request(
@@ -230,8 +230,8 @@ describe('without an entry that allows it', () => {
         name,
         partitions: [{ partitionIndex: 0, committedOffset: 1, committedMetadata: '' }],
       }));
-      const answer = await client.request(api.offsetCommit, 9, { groupId, generationIdOrMemberEpoch: -1, topics });
-      return answer.topics.map(({ partitions }) => partitions[0]?.errorCode);
+      const response = await client.request(api.offsetCommit, 9, { groupId, generationIdOrMemberEpoch: -1, topics });
+      return response.topics.map(({ partitions }) => partitions[0]?.errorCode);
     };
     expect(await commit('theirs')).toEqual([GROUP_AUTHORIZATION_FAILED, GROUP_AUTHORIZATION_FAILED]);
     expect(await commit('mine')).toEqual([NONE, TOPIC_AUTHORIZATION_FAILED]);

@@ -15,11 +15,11 @@ const parts = (entity: Entity) =>
 
 async function alter(client: RawClient, entity: Entity, values: Record<string, number | null>, validateOnly = false) {
   const ops = Object.entries(values).map(([key, value]) => ({ key, value: value ?? 0, remove: value === null }));
-  const answer = await client.request(api.alterClientQuotas, 1, {
+  const response = await client.request(api.alterClientQuotas, 1, {
     entries: [{ entity: parts(entity), ops }],
     validateOnly,
   });
-  const [{ errorCode, errorMessage }] = answer.entries as [(typeof answer.entries)[number]];
+  const [{ errorCode, errorMessage }] = response.entries as [(typeof response.entries)[number]];
   return errorMessage === null ? errorCode : [errorCode, errorMessage];
 }
 

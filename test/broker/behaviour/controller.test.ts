@@ -99,7 +99,7 @@ describe('a controller listener', () => {
   it('refuses registrations as Kafka does', async () => {
     const { samsa, controller } = await fresh();
     const register = async (more: object) => {
-      const answer = await controller.request(api.brokerRegistration, 4, {
+      const response = await controller.request(api.brokerRegistration, 4, {
         brokerId: SECOND,
         clusterId: samsa.broker.clusterId,
         incarnationId: UUIDS.incarnation,
@@ -108,7 +108,7 @@ describe('a controller listener', () => {
         logDirs: [UUIDS.directory],
         ...more,
       });
-      return answer.errorCode;
+      return response.errorCode;
     };
     expect(await register({ clusterId: 'other' })).toBe(ErrorCode.INCONSISTENT_CLUSTER_ID);
     expect(await register({ brokerId: 1 })).toBe(ErrorCode.DUPLICATE_BROKER_REGISTRATION);

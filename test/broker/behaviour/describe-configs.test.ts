@@ -8,7 +8,7 @@ import { describeResources } from '../../../src/broker/handlers/shared/described
 import { Scheduler } from '../../../src/common/async/scheduler.ts';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
 
-const MOST_CONFIGS = 500_000;
+const MAX_CONFIGS = 500_000;
 
 it('an answer of DescribeConfigs has at most 500,000 configs, and an error for the missing resources', async () => {
   const each = 100_000;
@@ -19,7 +19,7 @@ it('an answer of DescribeConfigs has at most 500,000 configs, and an error for t
   }));
   const request = { resources, includeSynonyms: false, includeDocumentation: false };
   const results = await describeResources(request, () => entries, new Scheduler(new SystemClock()).slices());
-  const full = MOST_CONFIGS / each;
+  const full = MAX_CONFIGS / each;
   expect(results.map(({ resourceName, errorCode }) => [resourceName, errorCode])).toEqual(
     resources.map(({ resourceName }, i) => [resourceName, i < full ? ErrorCode.NONE : ErrorCode.POLICY_VIOLATION]),
   );
@@ -27,6 +27,6 @@ it('an answer of DescribeConfigs has at most 500,000 configs, and an error for t
 
 it('DescribeConfigs collects nothing before the client has taken its earlier answers', async () => {
   const request = { resources: [], includeSynonyms: false, includeDocumentation: false };
-  const context = { answerTurn: () => Promise.resolve(false) } as unknown as RequestContext;
+  const context = { responseTurn: () => Promise.resolve(false) } as unknown as RequestContext;
   expect(await describeConfigs.handle(request, context, {} as BrokerContext)).toBeNull();
 });

@@ -261,8 +261,8 @@ it("CreateTopics answers configs as they were written, DescribeConfigs in Kafka'
   const { topics } = await client.request(api.createTopics, 7, {
     topics: [{ name: 'orders', numPartitions: 1, replicationFactor: 1, configs }],
   });
-  const answered = topics[0]?.configs?.find(({ name }) => name === 'min.cleanable.dirty.ratio');
-  expect(answered?.value).toBe('0');
+  const responded = topics[0]?.configs?.find(({ name }) => name === 'min.cleanable.dirty.ratio');
+  expect(responded?.value).toBe('0');
   expect((await describeOne(client, 2, 'orders', 'min.cleanable.dirty.ratio'))?.value).toBe('0.0');
 });
 

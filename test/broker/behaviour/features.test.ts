@@ -26,8 +26,8 @@ const UNSAFE_DOWNGRADE = 3;
 const FAILED = 'The update failed for all features since the following feature had an error: ';
 
 async function levels(client: RawClient) {
-  const answer = await client.request(api.apiVersions, 4, { clientSoftwareName: 't', clientSoftwareVersion: '1' });
-  return Object.fromEntries(answer.finalizedFeatures.map(({ name, maxVersionLevel }) => [name, maxVersionLevel]));
+  const response = await client.request(api.apiVersions, 4, { clientSoftwareName: 't', clientSoftwareVersion: '1' });
+  return Object.fromEntries(response.finalizedFeatures.map(({ name, maxVersionLevel }) => [name, maxVersionLevel]));
 }
 
 async function update(client: RawClient, updates: [string, number, number][], validateOnly = false) {
@@ -203,8 +203,8 @@ describe('a broker that is unregistered', () => {
     ]);
     expect((await client.request(api.unregisterBroker, 0, { brokerId: 1 })).errorCode).toBe(0);
     const leader = async (of: RawClient) => {
-      const answer = await of.request(api.metadata, 12, { topics: [{ name: 'orders' }] });
-      return [answer.brokers.length, answer.topics[0]?.partitions[0]?.leaderId];
+      const response = await of.request(api.metadata, 12, { topics: [{ name: 'orders' }] });
+      return [response.brokers.length, response.topics[0]?.partitions[0]?.leaderId];
     };
     expect(await leader(client)).toEqual([0, -1]);
     expect(await leader(await (await samsa.restart()).connect())).toEqual([1, 1]);

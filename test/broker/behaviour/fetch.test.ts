@@ -39,7 +39,7 @@ async function fetch(
   { offset = 0, currentLeaderEpoch = -1, partitionMaxBytes = 1 << 20, ...rest }: FetchOptions = {},
   version = 12,
 ) {
-  const answer = await client.request(api.fetch, version, {
+  const response = await client.request(api.fetch, version, {
     maxWaitMs: 0,
     minBytes: 1,
     sessionEpoch: -1,
@@ -48,7 +48,7 @@ async function fetch(
     ],
     ...rest,
   });
-  return answer.responses[0]!.partitions[0]!;
+  return response.responses[0]!.partitions[0]!;
 }
 
 function values(stored: Buffer | null): string[] {
@@ -61,9 +61,9 @@ describe('fetch', () => {
   it('from the middle of a batch returns the whole batch', async () => {
     const { client } = await withTopic();
     await produce(client, ['a', 'b', 'c']);
-    const answer = await fetch(client, { offset: 1 });
-    expect(answer).toMatchObject({ errorCode: 0, highWatermark: 3, logStartOffset: 0 });
-    expect(values(answer.records)).toEqual(['a', 'b', 'c']);
+    const response = await fetch(client, { offset: 1 });
+    expect(response).toMatchObject({ errorCode: 0, highWatermark: 3, logStartOffset: 0 });
+    expect(values(response.records)).toEqual(['a', 'b', 'c']);
   });
 
   it('returns the whole first batch even above the limits (KIP-74)', async () => {
@@ -88,8 +88,8 @@ describe('fetch', () => {
     const size = await produce(client, ['a']);
     expect(size).toBeLessThan(100);
     await produce(client, ['b']);
-    const answer = await waiting;
-    expect(values(answer.records)).toEqual(['a', 'b']);
+    const response = await waiting;
+    expect(values(response.records)).toEqual(['a', 'b']);
   });
 
   it('waits no longer than samsa.fetch.max.wait.ms', async () => {
@@ -126,24 +126,24 @@ describe('fetch', () => {
     for (const value of ['b', 'c', 'd']) await produce(client, [value]);
     // Whole batches: two and a half are two.
     const limit = Math.floor(2.5 * size);
-    const answer = await fetch(client, { maxWaitMs: NEVER_MS, minBytes: limit, partitionMaxBytes: limit });
-    expect(values(answer.records)).toEqual(['a', 'b']);
+    const response = await fetch(client, { maxWaitMs: NEVER_MS, minBytes: limit, partitionMaxBytes: limit });
+    expect(values(response.records)).toEqual(['a', 'b']);
   });
 
   it('answers empty when the wait is over', async () => {
     const { client } = await withTopic();
     const started = performance.now();
-    const answer = await fetch(client, { maxWaitMs: 60 });
+    const response = await fetch(client, { maxWaitMs: 60 });
     expect(performance.now() - started).toBeGreaterThan(50);
-    expect(answer.records).toHaveLength(0);
+    expect(response.records).toHaveLength(0);
   });
 
   it('is answered at a stop', async () => {
     const { samsa, client } = await withTopic();
     const waiting = fetch(client, { maxWaitMs: NEVER_MS });
     await fetch(await samsa.connect());
-    const [answer] = await Promise.all([waiting, samsa.broker.stop()]);
-    expect(answer.errorCode).toBe(ErrorCode.NONE);
+    const [response] = await Promise.all([waiting, samsa.broker.stop()]);
+    expect(response.errorCode).toBe(ErrorCode.NONE);
   });
 
   it('is answered when its topic is deleted', async () => {
@@ -182,12 +182,12 @@ describe('fetch', () => {
 
   it('answers an unknown topic id with UNKNOWN_TOPIC_ID', async () => {
     const { client } = await withTopic();
-    const answer = await client.request(api.fetch, 13, {
+    const response = await client.request(api.fetch, 13, {
       maxWaitMs: 0,
       sessionEpoch: -1,
       topics: [{ topicId: 'AAAAAAAAAAAAAAAAAAAAMg', partitions: [{ partition: 0, partitionMaxBytes: 100 }] }],
     });
-    expect(answer.responses[0]?.partitions[0]?.errorCode).toBe(ErrorCode.UNKNOWN_TOPIC_ID);
+    expect(response.responses[0]?.partitions[0]?.errorCode).toBe(ErrorCode.UNKNOWN_TOPIC_ID);
   });
 
   it('in a session leaves out what has not changed', async () => {

@@ -104,8 +104,8 @@ describe('a disk that runs full', () => {
     const http = await HttpServer.start({ config, broker, logger: silentLogger });
     onTestFinished(() => http.stop());
     const health = async () => {
-      const answer = await fetch(`${urlOf(http.listeners[0]!)}/health`);
-      return [answer.status, await answer.json()];
+      const response = await fetch(`${urlOf(http.listeners[0]!)}/health`);
+      return [response.status, await response.json()];
     };
     await create(client, 'large');
     expect(await health()).toEqual([200, { status: 'ok' }]);

@@ -88,9 +88,9 @@ it('OffsetCommit refuses topics and partitions that are not there, each by itsel
   const client = await clientWithGroup();
   const partitions = [0, 7].map((partitionIndex) => ({ partitionIndex, committedOffset: 5 }));
   const topics = ['gone', 'orders'].map((name) => ({ name, partitions }));
-  const answer = await client.request(api.offsetCommit, 9, { ...commitOf('orders'), topics });
+  const response = await client.request(api.offsetCommit, 9, { ...commitOf('orders'), topics });
   const { UNKNOWN_TOPIC_OR_PARTITION } = ErrorCode;
-  expect(answer.topics.map((topic) => topic.partitions.map(({ errorCode }) => errorCode))).toEqual([
+  expect(response.topics.map((topic) => topic.partitions.map(({ errorCode }) => errorCode))).toEqual([
     [UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_OR_PARTITION],
     [0, UNKNOWN_TOPIC_OR_PARTITION],
   ]);

@@ -38,8 +38,8 @@ function unpacked(archive: string): string {
 }
 
 async function features(client: RawClient): Promise<Record<string, number>> {
-  const answer = await client.request(api.apiVersions, 4, { clientSoftwareName: 't', clientSoftwareVersion: '1' });
-  return Object.fromEntries(answer.finalizedFeatures.map(({ name, maxVersionLevel }) => [name, maxVersionLevel]));
+  const response = await client.request(api.apiVersions, 4, { clientSoftwareName: 't', clientSoftwareVersion: '1' });
+  return Object.fromEntries(response.finalizedFeatures.map(({ name, maxVersionLevel }) => [name, maxVersionLevel]));
 }
 
 async function scramUsers(client: RawClient) {
@@ -101,8 +101,8 @@ describe('a data directory', () => {
           expect(Object.fromEntries(starts), groupId).toEqual(offsets);
           continue;
         }
-        const answer = await raw.request(api.offsetFetch, 8, { groups: [{ groupId, topics: null }] });
-        const committed = answer.groups[0]!.topics.flatMap(({ name, partitions }) =>
+        const response = await raw.request(api.offsetFetch, 8, { groups: [{ groupId, topics: null }] });
+        const committed = response.groups[0]!.topics.flatMap(({ name, partitions }) =>
           partitions.map(({ partitionIndex, committedOffset }) => [`${name}-${partitionIndex}`, committedOffset]),
         );
         expect(Object.fromEntries(committed), groupId).toEqual(offsets);

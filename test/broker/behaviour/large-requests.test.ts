@@ -34,9 +34,9 @@ describe('a request with thousands of entries', () => {
     events.push('small');
     await done;
     expect(events).toEqual(['small', 'large']);
-    const answer = await listed;
-    expect(answer.topics.map(({ name }) => name)).toEqual(topics.map(({ name }) => name));
-    const { partitions } = answer.topics[1]!;
+    const response = await listed;
+    expect(response.topics.map(({ name }) => name)).toEqual(topics.map(({ name }) => name));
+    const { partitions } = response.topics[1]!;
     expect(partitions.map(({ partitionIndex }) => partitionIndex)).toEqual(numbers);
     expect(partitions.slice(0, 4).map(({ errorCode }) => errorCode)).toEqual([0, 0, 0, 3]);
   });
@@ -66,8 +66,8 @@ describe('a request with thousands of entries', () => {
         ...{ acks: 1, timeoutMs: NEVER_MS },
         topicData: [{ name: 'orders', partitionData: indexes.map((index) => ({ index, records })) }],
       });
-    const answers = await Promise.all([produce(numbers.slice(0, 5000).reverse()), produce([0])]);
-    const offsets = answers.map(({ responses }) => responses[0]!.partitionResponses.at(-1));
+    const results = await Promise.all([produce(numbers.slice(0, 5000).reverse()), produce([0])]);
+    const offsets = results.map(({ responses }) => responses[0]!.partitionResponses.at(-1));
     expect(offsets).toMatchObject([
       { index: 0, errorCode: ErrorCode.NONE, baseOffset: 0 },
       { index: 0, errorCode: ErrorCode.NONE, baseOffset: 1 },
@@ -127,7 +127,7 @@ describe('a request with thousands of entries', () => {
       }),
     };
     const topics = [{ name: 'orders', partitionIndexes: numbers.slice(0, 3000) }];
-    const answer = await handleLarge(
+    const response = await handleLarge(
       handler as unknown as Handler,
       { groups: [{ groupId: 'group', topics }] },
       3002,
@@ -135,7 +135,7 @@ describe('a request with thousands of entries', () => {
       {} as RequestContext,
       {} as BrokerContext,
     );
-    expect(answer).toEqual({ groups: [{ groupId: 'group', errorCode: ErrorCode.UNKNOWN_SERVER_ERROR }] });
+    expect(response).toEqual({ groups: [{ groupId: 'group', errorCode: ErrorCode.UNKNOWN_SERVER_ERROR }] });
   });
 
   it('does not wait for the records of another one', async () => {

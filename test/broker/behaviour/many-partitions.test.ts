@@ -35,12 +35,12 @@ async function produceToAll(client: RawClient, round: number): Promise<void> {
     transactionalId: null,
     topicData: [{ name: 'many', partitionData }],
   });
-  const answers = responses[0]!.partitionResponses.map(({ index, errorCode, baseOffset }) => [
+  const results = responses[0]!.partitionResponses.map(({ index, errorCode, baseOffset }) => [
     index,
     errorCode,
     baseOffset,
   ]);
-  expect(answers.sort(([a], [b]) => a! - b!)).toEqual(Array.from({ length: PARTITIONS }, (_, i) => [i, 0, round]));
+  expect(results.sort(([a], [b]) => a! - b!)).toEqual(Array.from({ length: PARTITIONS }, (_, i) => [i, 0, round]));
 }
 
 async function fetchAll(client: RawClient, rounds: number): Promise<void> {

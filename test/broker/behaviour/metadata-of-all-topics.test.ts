@@ -17,14 +17,14 @@ const request = {
   ...{ includeClusterAuthorizedOperations: false, includeTopicAuthorizedOperations: false },
 };
 
-function ask(answerTurn: RequestContext['answerTurn']) {
-  return metadata.handle(request, { apiVersion: 12, answerTurn } as RequestContext, broker);
+function ask(responseTurn: RequestContext['responseTurn']) {
+  return metadata.handle(request, { apiVersion: 12, responseTurn } as RequestContext, broker);
 }
 
 describe('the metadata of all topics', () => {
   it('is in memory once for any number of clients', async () => {
-    const answers = await Promise.all([ask(() => true), ask(() => true)]);
-    const [first, second] = answers.map((answer) => answer!.topics![0]);
+    const responses = await Promise.all([ask(() => true), ask(() => true)]);
+    const [first, second] = responses.map((response) => response!.topics![0]);
     expect(first).toMatchObject({ name: 'orders' });
     expect(second).toBe(first);
   });

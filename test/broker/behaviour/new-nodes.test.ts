@@ -92,8 +92,8 @@ it('new topics get as many replicas as there are brokers, up to three, unless th
   const join = 'controller.quorum.bootstrap.servers=node1:9093';
   const created = async (name: string): Promise<number> => {
     const topics = [{ name, numPartitions: -1, replicationFactor: -1 }];
-    const answer = await nodes.client.then((client) => client.send(api.createTopics, { topics }));
-    return answer.topics[0]!.replicationFactor;
+    const response = await nodes.client.then((client) => client.send(api.createTopics, { topics }));
+    return response.topics[0]!.replicationFactor;
   };
   /** What Kafka's tools show. */
   const shown = async () => {
@@ -117,8 +117,8 @@ it('new topics get as many replicas as there are brokers, up to three, unless th
   for (const id of [1, 2, 3]) fixed.boot(id, [join, 'default.replication.factor=2']);
   await fixed.form([1, 2, 3]);
   const topics = [{ name: 'third', numPartitions: 1, replicationFactor: -1 }];
-  const answer = fixed.client.then((client) => client.send(api.createTopics, { topics }));
-  expect((await fixed.time.finish(answer, SOON_MS)).topics[0]!.replicationFactor).toBe(2);
+  const response = fixed.client.then((client) => client.send(api.createTopics, { topics }));
+  expect((await fixed.time.finish(response, SOON_MS)).topics[0]!.replicationFactor).toBe(2);
 });
 
 it('a node that lost only the disk with the metadata keeps its data, and gets the metadata from the others', {

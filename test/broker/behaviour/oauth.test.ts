@@ -276,8 +276,8 @@ describe('our client', () => {
     await clock.advance(3_300_000);
     const create = () =>
       connection.send(api.createTopics, { topics: [{ name: 't', numPartitions: 1, replicationFactor: 1 }] });
-    const answers = await Promise.all([create(), create()]);
-    expect(answers.map(({ topics }) => topics[0]!.errorCode)).toEqual([0, ErrorCode.TOPIC_ALREADY_EXISTS]);
+    const responses = await Promise.all([create(), create()]);
+    expect(responses.map(({ topics }) => topics[0]!.errorCode)).toEqual([0, ErrorCode.TOPIC_ALREADY_EXISTS]);
     const again = (await samsa.broker.metrics()).find(({ name }) =>
       name.endsWith('successful_reauthentication_total'),
     )!;

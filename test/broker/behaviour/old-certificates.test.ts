@@ -73,8 +73,8 @@ test('HTTP over TLS shows them, too', async () => {
     ciphers: `${DEFAULT_CIPHERS}:@SECLEVEL=0`,
   });
   asked.end();
-  const [answer] = await once(asked, 'response');
-  expect(answer.resume().statusCode).toBe(200);
+  const [response] = await once(asked, 'response');
+  expect(response.resume().statusCode).toBe(200);
 });
 
 describe('what Java refuses is refused', () => {

@@ -65,11 +65,11 @@ it('records read from the tail cache reach a slow consumer unchanged while the l
   for (let round = 0; round < 4; round++) {
     slow.socket.pause();
     const from = end - SIZES.length;
-    const answers = Array.from({ length: FETCHES }, (_, i) => fetchFrom(slow, from + (i % 6)));
+    const responses = Array.from({ length: FETCHES }, (_, i) => fetchFrom(slow, from + (i % 6)));
     // The tail holds 1 MiB of a log: three times that are appended while the answers wait for the consumer.
     end = await produceAll(3 * SIZES.length);
     slow.socket.resume();
-    for (const [i, offsets] of (await Promise.all(answers)).entries()) expect(offsets[0]).toBe(from + (i % 6));
+    for (const [i, offsets] of (await Promise.all(responses)).entries()) expect(offsets[0]).toBe(from + (i % 6));
   }
 });
 
@@ -79,10 +79,10 @@ it('records read from a file reach a slow consumer unchanged while others read',
   await produceAll(4 * SIZES.length);
   for (let round = 0; round < 4; round++) {
     slow.socket.pause();
-    const answers = Array.from({ length: FETCHES }, (_, i) => fetchFrom(slow, i % 6));
+    const responses = Array.from({ length: FETCHES }, (_, i) => fetchFrom(slow, i % 6));
     for (let from = 8; from < 16; from++) expect((await fetchFrom(client, from))[0]).toBe(from);
     slow.socket.resume();
-    for (const [i, offsets] of (await Promise.all(answers)).entries()) expect(offsets[0]).toBe(i % 6);
+    for (const [i, offsets] of (await Promise.all(responses)).entries()) expect(offsets[0]).toBe(i % 6);
   }
 });
 

@@ -83,9 +83,9 @@ describe('produce', () => {
 
   it('refuses records without keys on a compacted topic, and names them in the answer', async () => {
     const { client } = await withTopic({ 'cleanup.policy': 'compact' });
-    const answer = await produce(client, batch(['a', 'b']));
-    expect(answer.errorCode).toBe(ErrorCode.INVALID_RECORD);
-    expect(answer.recordErrors.map(({ batchIndex }) => batchIndex)).toEqual([0, 1]);
+    const response = await produce(client, batch(['a', 'b']));
+    expect(response.errorCode).toBe(ErrorCode.INVALID_RECORD);
+    expect(response.recordErrors.map(({ batchIndex }) => batchIndex)).toEqual([0, 1]);
   });
 
   it('enforces max.message.bytes', async () => {

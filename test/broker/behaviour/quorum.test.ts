@@ -46,9 +46,9 @@ describe('the quorum, asked by others', () => {
 
   async function described(by = client, version = 2) {
     const topics = [{ topicName: TOPIC, partitions: [{ partitionIndex: 0 }] }];
-    const answer = await by.request(describeQuorum, version, { topics });
-    expect(answer.errorCode).toBe(ErrorCode.NONE);
-    return { ...answer.topics[0]!.partitions[0]!, nodes: answer.nodes };
+    const response = await by.request(describeQuorum, version, { topics });
+    expect(response.errorCode).toBe(ErrorCode.NONE);
+    return { ...response.topics[0]!.partitions[0]!, nodes: response.nodes };
   }
 
   it.each([0, 1, 2])('describes itself on both listeners, version %i', async (version) => {
@@ -67,8 +67,8 @@ describe('the quorum, asked by others', () => {
 
   it('knows no other partition', async () => {
     const topics = [{ topicName: 'other', partitions: [{ partitionIndex: 0 }] }];
-    const { topics: answered } = await client.request(describeQuorum, 2, { topics });
-    expect(answered[0]!.partitions[0]!.errorCode).toBe(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
+    const { topics: responded } = await client.request(describeQuorum, 2, { topics });
+    expect(responded[0]!.partitions[0]!.errorCode).toBe(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
   });
 
   function ballot(version: number, change: object = {}) {
@@ -108,8 +108,8 @@ describe('the quorum, asked by others', () => {
     const topics = [{ topicName: TOPIC, partitions: [{ partitionIndex: 0, leaderId: 9, leaderEpoch: epoch + 5 }] }];
     const leaderEndpoints = [{ name: 'CONTROLLER', host: '127.0.0.1', port: 1 }];
     const begin = [beginQuorumEpochRequest, beginQuorumEpochResponse] as const;
-    const { topics: answered } = await controller.request(begin, 1, { voterId: 1, topics, leaderEndpoints });
-    expect(answered[0]!.partitions[0]!.errorCode).toBe(ErrorCode.NONE);
+    const { topics: responded } = await controller.request(begin, 1, { voterId: 1, topics, leaderEndpoints });
+    expect(responded[0]!.partitions[0]!.errorCode).toBe(ErrorCode.NONE);
     const { leaderId, leaderEpoch } = await described();
     expect([leaderId, leaderEpoch > epoch + 5]).toEqual([1, true]);
   });
@@ -118,8 +118,8 @@ describe('the quorum, asked by others', () => {
     const topics = [{ topicName: TOPIC, partitions: [{ partitionIndex: 0, leaderId: 9, leaderEpoch: epoch - 1 }] }];
     const end = [endQuorumEpochRequest, endQuorumEpochResponse] as const;
     for (const version of [0, 1]) {
-      const { topics: answered } = await controller.request(end, version, { topics });
-      expect(answered[0]!.partitions[0]!.errorCode).toBe(ErrorCode.FENCED_LEADER_EPOCH);
+      const { topics: responded } = await controller.request(end, version, { topics });
+      expect(responded[0]!.partitions[0]!.errorCode).toBe(ErrorCode.FENCED_LEADER_EPOCH);
     }
   });
 
@@ -175,8 +175,8 @@ describe('the quorum, asked by others', () => {
       const partition = { partition: 0, currentLeaderEpoch: epoch, snapshotId, position: 0, ...change };
       const topics = [{ name: TOPIC, partitions: [partition] }];
       const api = [fetchSnapshotRequest, fetchSnapshotResponse] as const;
-      const answer = await controller.request(api, version, { replicaId: 7, maxBytes: 100, topics });
-      return answer.topics[0]!.partitions[0]!;
+      const response = await controller.request(api, version, { replicaId: 7, maxBytes: 100, topics });
+      return response.topics[0]!.partitions[0]!;
     };
     const { size, unalignedRecords } = await asked({});
     expect(unalignedRecords).toHaveLength(100);
@@ -192,8 +192,8 @@ describe('the quorum, asked by others', () => {
 
   it('lists the controllers on their listener, and only there', async () => {
     const api = [describeClusterRequest, describeClusterResponse] as const;
-    const answer = await controller.request(api, 1, { endpointType: 2 });
-    expect(answer).toMatchObject({
+    const response = await controller.request(api, 1, { endpointType: 2 });
+    expect(response).toMatchObject({
       errorCode: ErrorCode.NONE,
       controllerId: 1,
       brokers: [{ brokerId: 1, host: '127.0.0.1', port: port() }],
@@ -233,12 +233,12 @@ describe('the quorum, asked by others', () => {
     const listeners = [{ name: 'CONTROLLER', host: 'elsewhere', port: 12 }];
     const kRaftVersionFeature = { minSupportedVersion: 0, maxSupportedVersion: 1 };
     const update = { clusterId: null, currentLeaderEpoch: epoch, voterId: 1, kRaftVersionFeature };
-    const answer = await controller.request(api, 0, {
+    const response = await controller.request(api, 0, {
       ...update,
       listeners,
       voterDirectoryId: voter.replicaDirectoryId,
     });
-    expect(answer).toMatchObject({ errorCode: ErrorCode.NONE, currentLeader: { leaderId: 1, leaderEpoch: epoch } });
+    expect(response).toMatchObject({ errorCode: ErrorCode.NONE, currentLeader: { leaderId: 1, leaderEpoch: epoch } });
     expect((await described()).nodes).toEqual([{ nodeId: 1, listeners }]);
     // More addresses than a batch of the log holds: refused, and the node goes on.
     const many = Array.from({ length: 1200 }, (_, i) => ({

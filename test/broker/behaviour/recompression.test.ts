@@ -54,10 +54,10 @@ it('one connection’s batches keep their order while they are made anew, throug
   // Wherever the stop meets them, what was accepted is answered.
   await new Promise((resolve) => setImmediate(resolve));
   await samsa.broker.stop();
-  const answered = (await late).filter(({ status }) => status === 'fulfilled').length;
+  const responded = (await late).filter(({ status }) => status === 'fulfilled').length;
   const again = await (await samsa.restart()).connect();
   const found = await stored(again);
-  expect(found.length).toBe(60 + answered);
+  expect(found.length).toBe(60 + responded);
   found.forEach((batch, number) => {
     expect(batch).toMatchObject({ compression: 'zstd', baseOffset: number });
     expect(JSON.parse(String([...records(batch)][0]!.value)).number).toBe(number);

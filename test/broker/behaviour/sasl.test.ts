@@ -85,8 +85,8 @@ test.each([
   const { raw } = await startSasl();
   const client = await raw();
   await client.request(api.saslHandshake, 1, { mechanism: 'PLAIN' });
-  const answer = await client.sendFrame(encodeFrame(api.saslAuthenticate[0], version, 7, plain('alice', "alice's")));
-  expect(answer.toString('hex')).toBe(hex.replaceAll(' ', ''));
+  const response = await client.sendFrame(encodeFrame(api.saslAuthenticate[0], version, 7, plain('alice', "alice's")));
+  expect(response.toString('hex')).toBe(hex.replaceAll(' ', ''));
 });
 
 test('PLAIN authenticates the users of the JAAS config', async () => {
@@ -119,9 +119,9 @@ test('a wrong password is answered late, logged without it, and closes the conne
   const client = await raw();
   await client.request(api.saslHandshake, 1, { mechanism: 'PLAIN' });
   const askedMs = performance.now();
-  const answer = await client.request(api.saslAuthenticate, 2, plain('alice', 'hunter2'));
+  const response = await client.request(api.saslAuthenticate, 2, plain('alice', 'hunter2'));
   expect(performance.now() - askedMs).toBeGreaterThanOrEqual(DELAY_MS - 1);
-  expect(answer).toMatchObject({
+  expect(response).toMatchObject({
     errorCode: ErrorCode.SASL_AUTHENTICATION_FAILED,
     errorMessage: 'Authentication failed: Invalid username or password',
   });
@@ -187,10 +187,10 @@ test('an unsupported ApiVersions version between handshake and token closes the 
   const client = await raw();
   await client.request(api.saslHandshake, 1, { mechanism: 'PLAIN' });
   // ApiVersions 99. Apache Kafka answers these bytes: the correlation id, error 34, no API.
-  const answer = await client.sendFrame(
+  const response = await client.sendFrame(
     Buffer.from('001200630000004d ffff 00000000000000000000'.replaceAll(' ', ''), 'hex'),
   );
-  expect(answer.toString('hex')).toBe('0000004d002200000000');
+  expect(response.toString('hex')).toBe('0000004d002200000000');
   await client.closed;
 });
 

@@ -150,8 +150,8 @@ test('an unauthenticated node is named in the log, without the advice to make it
   const settings = { 'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer' };
   const samsa = await startTestBroker({ ...WITH_CONTROLLER, ...settings }, undefined, lines);
   const node = await samsa.connect('CONTROLLER');
-  const answer = await node.request(api.brokerHeartbeat, 1, { brokerId: 2 });
-  expect(errorName(answer.errorCode)).toBe('CLUSTER_AUTHORIZATION_FAILED');
+  const response = await node.request(api.brokerHeartbeat, 1, { brokerId: 2 });
+  expect(errorName(response.errorCode)).toBe('CLUSTER_AUTHORIZATION_FAILED');
   expect(lines).toContainEqual(
     expect.stringMatching(
       /^User:ANONYMOUS may not do .* require SASL or client certificates on the listener CONTROLLER/,

@@ -118,14 +118,14 @@ it('the lag is in answers and metrics, until share.version turns share groups of
   await client.request(api.updateFeatures, 1, {
     featureUpdates: [{ feature: 'share.version', maxVersionLevel: 0, upgradeType: 2 }],
   });
-  const answers = [
+  const responses = [
     await client.request(heartbeat, 1, join('mine', 'jobs')),
     ...(await client.request(describeGroups, 1, { groupIds: ['mine'] })).groups,
     ...(await client.request(describeOffsets, 1, { groups })).groups,
     await client.request(alterOffsets, 0, { groupId: 'mine', topics }),
     await client.request(deleteOffsets, 0, { groupId: 'mine', topics }),
   ];
-  expect(codes(answers)).toEqual(Array(5).fill(ErrorCode.UNSUPPORTED_VERSION));
+  expect(codes(responses)).toEqual(Array(5).fill(ErrorCode.UNSUPPORTED_VERSION));
 });
 
 it('a request about thousands of partitions is answered in its order', async () => {

@@ -131,22 +131,22 @@ describe('a stop', () => {
     await commits[0];
     const stopped = samsa.broker.stop();
     expect(await parked).toMatchObject({ errorCode: ErrorCode.NOT_COORDINATOR });
-    const answers = await Promise.allSettled(commits);
+    const responses = await Promise.allSettled(commits);
     await stopped;
-    const errors = answers.map((answer) =>
-      answer.status === 'fulfilled' ? answer.value.topics[0]!.partitions[0]!.errorCode : 'closed',
+    const errors = responses.map((response) =>
+      response.status === 'fulfilled' ? response.value.topics[0]!.partitions[0]!.errorCode : 'closed',
     );
-    const answered = errors.filter((error) => error !== 'closed');
-    expect(new Set(answered)).toEqual(new Set([ErrorCode.NONE]));
+    const responded = errors.filter((error) => error !== 'closed');
+    expect(new Set(responded)).toEqual(new Set([ErrorCode.NONE]));
     // What was not accepted any more is the end of the line, not a hole in it.
-    expect(errors.slice(0, answered.length)).toEqual(answered);
+    expect(errors.slice(0, responded.length)).toEqual(responded);
 
     const again = await (await samsa.restart()).connect();
     await again.request(api.findCoordinator, 4, { keyType: 0, coordinatorKeys: ['readers'] });
     const { groups } = await again.request(api.offsetFetch, 8, {
       groups: [{ groupId: 'readers', topics: [{ name: 'orders', partitionIndexes: [0] }] }],
     });
-    expect(groups[0]!.topics[0]!.partitions[0]!.committedOffset).toBe(answered.length - 1);
+    expect(groups[0]!.topics[0]!.partitions[0]!.committedOffset).toBe(responded.length - 1);
   });
 });
 

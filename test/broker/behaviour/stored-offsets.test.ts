@@ -12,8 +12,8 @@ const OFFSET_COMMIT = 1;
 async function storedOffsets(client: RawClient): Promise<[version: number, topicId: string][]> {
   const partitions = [{ partition: 0, fetchOffset: 0, currentLeaderEpoch: -1, partitionMaxBytes: 1 << 20 }];
   const topics = [{ topic: '__consumer_offsets', partitions }];
-  const answer = await client.request(api.fetch, 12, { maxWaitMs: 0, minBytes: 1, sessionEpoch: -1, topics });
-  const stored = [...batches(answer.responses[0]!.partitions[0]!.records!)].flatMap((batch) => [...records(batch)]);
+  const response = await client.request(api.fetch, 12, { maxWaitMs: 0, minBytes: 1, sessionEpoch: -1, topics });
+  const stored = [...batches(response.responses[0]!.partitions[0]!.records!)].flatMap((batch) => [...records(batch)]);
   return stored
     .filter(({ key }) => key!.readInt16BE(0) === OFFSET_COMMIT)
     .map(({ value }) => {

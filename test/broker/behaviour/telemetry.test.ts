@@ -213,8 +213,13 @@ describe('telemetry through the wire', () => {
       ],
     });
     const subscribe = async () => {
-      const answer = await raw.request(api.getTelemetrySubscriptions, 0, { clientInstanceId: ZERO });
-      return [answer.errorCode, answer.requestedMetrics, answer.telemetryMaxBytes, answer.acceptedCompressionTypes];
+      const response = await raw.request(api.getTelemetrySubscriptions, 0, { clientInstanceId: ZERO });
+      return [
+        response.errorCode,
+        response.requestedMetrics,
+        response.telemetryMaxBytes,
+        response.acceptedCompressionTypes,
+      ];
     };
     expect(await subscribe()).toEqual([0, [], 1_048_576, [4, 3, 1, 2]]);
     await raw.request(api.apiVersions, 4, { clientSoftwareName: 'mine', clientSoftwareVersion: '1' });

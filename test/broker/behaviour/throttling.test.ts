@@ -16,8 +16,8 @@ const LONG_WINDOWS = { 'quota.window.num': '2', 'quota.window.size.seconds': '36
 
 async function setQuota(client: RawClient, entityType: string, entityName: string | null, key: string, value: number) {
   const entries = [{ entity: [{ entityType, entityName }], ops: [{ key, value, remove: false }] }];
-  const answer = await client.request(api.alterClientQuotas, 1, { entries }, 'admin');
-  expect(answer.entries[0]!.errorCode).toBe(0);
+  const response = await client.request(api.alterClientQuotas, 1, { entries }, 'admin');
+  expect(response.entries[0]!.errorCode).toBe(0);
 }
 
 function create(client: RawClient, name: string, numPartitions: number, version = 7) {

@@ -254,8 +254,8 @@ test('a keystore that is no longer altered is that of the configuration again', 
   const before = await serialShown(port);
   expect((await alterKeystore(admin, await keystoreFile(ca.issue({ CN: 'broker' })))).errorCode).toBe(ErrorCode.NONE);
   await eventually(async () => expect(await serialShown(port)).not.toBe(before));
-  const answer = await alterKeystore(admin, null);
-  expect([answer.errorCode, answer.errorMessage]).toEqual([ErrorCode.NONE, null]);
+  const response = await alterKeystore(admin, null);
+  expect([response.errorCode, response.errorMessage]).toEqual([ErrorCode.NONE, null]);
   await eventually(async () => expect(await serialShown(port)).toBe(before));
 });
 

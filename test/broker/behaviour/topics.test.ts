@@ -28,13 +28,13 @@ describe('metadata', () => {
   it('made by many at once makes a topic once', async () => {
     const samsa = await startTestBroker();
     const clients = await Promise.all(Array.from({ length: 8 }, () => samsa.connect()));
-    const answers = await Promise.all(
+    const responses = await Promise.all(
       clients.map((client) =>
         client.request(api.metadata, 12, { topics: [{ name: 'new' }], allowAutoTopicCreation: true }),
       ),
     );
-    expect(new Set(answers.map(({ topics }) => topics[0]?.topicId)).size).toBe(1);
-    expect(answers.every(({ topics }) => topics[0]?.errorCode === 0)).toBe(true);
+    expect(new Set(responses.map(({ topics }) => topics[0]?.topicId)).size).toBe(1);
+    expect(responses.every(({ topics }) => topics[0]?.errorCode === 0)).toBe(true);
   });
 
   it('creates no topics with invalid names or without allowAutoTopicCreation', async () => {
@@ -264,8 +264,8 @@ describe('ApiVersions', () => {
   // The bytes are Apache Kafka 4.4.0's answer to the same frame.
   it('of an unknown version is answered at version 0 with its own range', async () => {
     const client = await (await startTestBroker()).connect();
-    const answer = await client.sendFrame(Buffer.from('0012000900000001ffff00', 'hex'));
-    expect(answer.toString('hex')).toBe('00000001002300000001001200000005');
+    const response = await client.sendFrame(Buffer.from('0012000900000001ffff00', 'hex'));
+    expect(response.toString('hex')).toBe('00000001002300000001001200000005');
   });
 
   it.each([

@@ -18,12 +18,12 @@ async function ready(settings: Record<string, string> = {}): Promise<RawClient> 
 }
 
 async function init(client: RawClient, version = 5) {
-  const answer = await client.request(api.initProducerId, version, {
+  const response = await client.request(api.initProducerId, version, {
     transactionalId: ID,
     transactionTimeoutMs: 60_000,
   });
-  expect(errorName(answer.errorCode)).toBe('NONE');
-  return { transactionalId: ID, producerId: answer.producerId, producerEpoch: answer.producerEpoch };
+  expect(errorName(response.errorCode)).toBe('NONE');
+  return { transactionalId: ID, producerId: response.producerId, producerEpoch: response.producerEpoch };
 }
 
 type Producer = Awaited<ReturnType<typeof init>>;

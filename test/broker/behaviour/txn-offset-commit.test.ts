@@ -62,16 +62,16 @@ async function addGroup(producer: Producer): Promise<void> {
 /** Repeated, because the first answer comes before the group has applied the end. */
 async function end(producer: Producer, version: number, committed = true): Promise<void> {
   for (let i = 0; i < 2; i++) {
-    const answer = await client.request(api.endTxn, version, { transactionalId: 'tx', ...producer, committed });
-    expect(answer.errorCode).toBe(ErrorCode.NONE);
+    const response = await client.request(api.endTxn, version, { transactionalId: 'tx', ...producer, committed });
+    expect(response.errorCode).toBe(ErrorCode.NONE);
   }
 }
 
 /** The group's offset, or the error of clients that want a stable one. */
 async function committed(from = client): Promise<number | string> {
   const topics = [{ name: 'orders', partitionIndexes: [0] }];
-  const answer = await from.request(api.offsetFetch, 7, { groupId: 'billing', topics, requireStable: true });
-  const { committedOffset, errorCode } = answer.topics[0]!.partitions[0]!;
+  const response = await from.request(api.offsetFetch, 7, { groupId: 'billing', topics, requireStable: true });
+  const { committedOffset, errorCode } = response.topics[0]!.partitions[0]!;
   return errorCode === ErrorCode.NONE ? committedOffset : errorName(errorCode);
 }
 

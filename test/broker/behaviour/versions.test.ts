@@ -375,12 +375,12 @@ describe('every version of every API that is served', { tags: 'long' }, () => {
       for (let version = low; version <= served; version++) {
         for (const body of bodies[handler.request.apiKey!]!(topicId)) {
           const client = await samsa.connect(listener);
-          const answered = client.request(
+          const responded = client.request(
             [handler.request, handler.response],
             version,
             atVersion(handler.request.fields, version, body),
           );
-          await expect(answered, `version ${version}`).resolves.toBeDefined();
+          await expect(responded, `version ${version}`).resolves.toBeDefined();
           client.close();
         }
       }

@@ -45,10 +45,10 @@ async function load(
     const value = `${producerId}.${sequence}`;
     const appends = Array.from({ length: 1 + Math.floor(random() * 3) }, (_, at) => ({
       value: `${value}+${at}`,
-      answer: append(log, produced(producerId, sequence++, [`${value}+${at}`])),
+      response: append(log, produced(producerId, sequence++, [`${value}+${at}`])),
     }));
-    for (const { value: acknowledged, answer } of appends) {
-      const info = await answer.catch(() => undefined);
+    for (const { value: acknowledged, response } of appends) {
+      const info = await response.catch(() => undefined);
       if (info !== undefined) run.acknowledged.set(info.baseOffset, acknowledged);
     }
     if (random() < 0.2) await log.flush().catch(() => {});

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { DiskRoom } from '../../../src/broker/log/directories/disk-space.ts';
+import { DiskSpace } from '../../../src/broker/log/directories/disk-space.ts';
 import { SimulatedClock } from '../../../src/common/platform/clock.ts';
 import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
 import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
@@ -14,7 +14,7 @@ it.each([
   fs.capacityBytes = capacityBytes;
   await fs.makeDirectory('/data');
   const clock = new SimulatedClock();
-  const room = await DiskRoom.open('/data', { reserveBytes: MIB, fs, clock, logger: silentLogger });
+  const room = await DiskSpace.open('/data', { reserveBytes: MIB, fs, clock, logger: silentLogger });
   const hasReserve = async (): Promise<boolean> => {
     await room.check();
     return fs.exists('/data/.samsa-reserve');
@@ -32,7 +32,7 @@ it('takes records again if a disk without a limit was not writable at the start'
   await fs.makeDirectory('/data');
   const repair = fs.inject({ operation: 'write', code: 'ENOSPC' });
   const clock = new SimulatedClock();
-  const room = await DiskRoom.open('/data', { reserveBytes: MIB, fs, clock, logger: silentLogger });
+  const room = await DiskSpace.open('/data', { reserveBytes: MIB, fs, clock, logger: silentLogger });
   room.start();
   await clock.advance(1000);
   expect(room.isFull).toBe(true);

@@ -68,23 +68,23 @@ describe('reads of what may stay in its file', () => {
       const bound = isolation === 'lastStable' ? log.lastStableOffset : log.highWatermark;
       const from = Math.floor(random.float() * log.logEndOffset);
       const maxBytes = Math.floor(random.float() * 700_000);
-      const answer = await read(log, from, maxBytes, isolation, true);
+      const response = await read(log, from, maxBytes, isolation, true);
       const wanted = wantedOf(stored, from, bound, maxBytes);
-      if (answer.region === undefined) {
+      if (response.region === undefined) {
         expect(wanted.length).toBeLessThan(128 * 1024);
         continue;
       }
       regions++;
-      expect(answer.records).toEqual([]);
-      const bytes = await contentOf(answer.region);
-      expect(bytes.length).toBe(answer.sizeInBytes);
+      expect(response.records).toEqual([]);
+      const bytes = await contentOf(response.region);
+      expect(bytes.length).toBe(response.sizeInBytes);
       expect(bytes.equals(wanted)).toBe(true);
-      expect(answer.nextOffset).toBe([...batches(bytes)].at(-1)!.nextOffset);
+      expect(response.nextOffset).toBe([...batches(bytes)].at(-1)!.nextOffset);
       const inMemory = await read(log, from, bytes.length, isolation, false);
       // Else a read into memory, which begins at an index entry, did not get to the end.
-      if (inMemory.nextOffset !== answer.nextOffset) continue;
-      expect(answer.abortedTransactions).toEqual(inMemory.abortedTransactions);
-      if ((answer.abortedTransactions?.length ?? 0) > 0) aborted++;
+      if (inMemory.nextOffset !== response.nextOffset) continue;
+      expect(response.abortedTransactions).toEqual(inMemory.abortedTransactions);
+      if ((response.abortedTransactions?.length ?? 0) > 0) aborted++;
     }
     expect(regions).toBeGreaterThan(50);
     expect(aborted).toBeGreaterThan(0);

@@ -146,7 +146,7 @@ export class History {
 
   async #append(ledger: Ledger, log: Log): Promise<void> {
     const appends = Array.from({ length: 1 + Math.floor(this.#random() * 3) }, () => this.#makeBatch(ledger));
-    const answers = appends.map(({ bytes, offset, nextOffset }) => {
+    const responses = appends.map(({ bytes, offset, nextOffset }) => {
       ledger.lastBatch = { bytes, offset };
       const copy = Buffer.from(bytes);
       const appended =
@@ -158,8 +158,8 @@ export class History {
         ledger.acknowledgedTo = nextOffset;
       });
     });
-    await Promise.allSettled(answers);
-    if (!this.fs.isPoweredOff) await Promise.all(answers);
+    await Promise.allSettled(responses);
+    if (!this.fs.isPoweredOff) await Promise.all(responses);
     log.updateHighWatermark(log.logEndOffset);
   }
 

@@ -46,11 +46,11 @@ describe('directories of a broker', () => {
 
   it('are refused for missing topics and partitions', async () => {
     const unknown = 'AAAAAAAAAAAAAAAAAAAABQ';
-    const answers = await assign([
+    const responses = await assign([
       { topicId: unknown, partition: 0, directoryId: first },
       { topicId: topicId(), partition: 7, directoryId: first },
     ]);
-    expect(answers.map(({ error }) => error?.error)).toEqual(['UNKNOWN_TOPIC_ID', 'UNKNOWN_TOPIC_OR_PARTITION']);
+    expect(responses.map(({ error }) => error?.error)).toEqual(['UNKNOWN_TOPIC_ID', 'UNKNOWN_TOPIC_OR_PARTITION']);
     await expect(assign([], 99)).rejects.toMatchObject({ error: 'STALE_BROKER_EPOCH' });
   });
 

@@ -25,7 +25,7 @@ describe('a metadata log that fails', () => {
       requestsTo(controller).createTopics(topic('lost')),
       requestsTo(controller).createTopics(topic('also lost')),
     ];
-    for (const answer of asked) await expect(answer).rejects.toMatchObject({ error: 'KAFKA_STORAGE_ERROR' });
+    for (const response of asked) await expect(response).rejects.toMatchObject({ error: 'KAFKA_STORAGE_ERROR' });
     expect(test.failures.map(({ message }) => message)).toEqual(['EIO']);
     expect([...test.node.image().topicsByName.keys()]).toEqual(['before']);
     await expect(requestsTo(controller).createTopics(topic('after'))).rejects.toMatchObject({
@@ -77,8 +77,8 @@ describe('a metadata log that fails', () => {
         ...{ directories: ['AAAAAAAAAAAAAAAAAAAAyQ'], features: supportedFeatures, previousBrokerEpoch: -1 },
       }),
     };
-    for (const answer of Object.values(asked))
-      await expect(answer).rejects.toMatchObject({ error: 'KAFKA_STORAGE_ERROR' });
+    for (const response of Object.values(asked))
+      await expect(response).rejects.toMatchObject({ error: 'KAFKA_STORAGE_ERROR' });
     expect(test.node.image()).toBe(before);
     await test.start();
     const { offset: _, epoch: __, ...after } = test.node.image();

@@ -100,11 +100,11 @@ function heartbeat(...args: Parameters<typeof request>) {
 }
 
 async function reassign(replicas: readonly number[] | null, allowReplicationFactorChange = true) {
-  const [answer] = await requestsTo(node.controller).alterReassignments({
+  const [response] = await requestsTo(node.controller).alterReassignments({
     topics: [{ name: 'orders', partitions: [{ partitionIndex: 0, replicas }] }],
     allowReplicationFactorChange,
   });
-  return answer?.partitions[0]?.error?.error ?? null;
+  return response?.partitions[0]?.error?.error ?? null;
 }
 
 async function alterIsr(
@@ -372,19 +372,19 @@ describe('a broker whose connection closes', () => {
   it('is not fenced if it comes back in the meantime', async () => {
     const brokerEpoch = await register();
     await heartbeat(brokerEpoch);
-    let answer = (_hasEnded: boolean): void => {};
+    let response = (_hasEnded: boolean): void => {};
     hasEnded = () =>
       new Promise((resolve) => {
-        answer = resolve;
+        response = resolve;
       });
     connection.close();
     connection = new Connection();
     await heartbeat(brokerEpoch);
-    answer(true);
+    response(true);
     await pass(0);
     expect(isFenced()).toBe(false);
     connection.close();
-    answer(true);
+    response(true);
     await pass(0);
     expect(isFenced()).toBe(true);
   });

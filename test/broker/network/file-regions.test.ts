@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { connect } from 'node:tls';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { FileRegion } from '../../../protocol/wire/message-part.ts';
-import { AnswerWriter } from '../../../src/broker/network/response-writer.ts';
+import { ResponseWriter } from '../../../src/broker/network/response-writer.ts';
 import { Scheduler } from '../../../src/common/async/scheduler.ts';
 import { BufferPool } from '../../../src/common/collections/buffer-pool.ts';
 import type { FrameHandler, ListenerConfig } from '../../../src/common/net/connection.ts';
@@ -130,16 +130,16 @@ describe('answers that are sent from files', () => {
     const socket = connect({ host: '127.0.0.1', port, ca: cert, rejectUnauthorized: false });
     onTestFinished(() => void socket.destroy());
     await once(socket, 'secureConnect');
-    const answer = expected(5, 9e6);
+    const response = expected(5, 9e6);
     for (let round = 0; round < 3; round++) {
       socket.write(framed('5 9000000'));
       const received: Buffer[] = [];
-      for (let left = 4 + answer.length; left > 0; ) {
+      for (let left = 4 + response.length; left > 0; ) {
         const [bytes] = (await once(socket, 'data')) as [Buffer];
         received.push(bytes);
         left -= bytes.length;
       }
-      expect(Buffer.concat(received).subarray(4).equals(answer)).toBe(true);
+      expect(Buffer.concat(received).subarray(4).equals(response)).toBe(true);
     }
     expect(sent.bytes).toBe(0);
   });
@@ -215,7 +215,7 @@ describe('answers that are sent from files', () => {
         return bytes;
       };
       const region: FileRegion = { length: 1024 * KB, fill: () => undefined, sendTo };
-      new AnswerWriter(socket, new BufferPool(), scheduler, { drained: vi.fn(), broke: vi.fn() }).write([region]);
+      new ResponseWriter(socket, new BufferPool(), scheduler, { drained: vi.fn(), broke: vi.fn() }).write([region]);
     }
     for (const expected of [
       [512, 512, 512, 512, 0],
@@ -231,7 +231,7 @@ describe('answers that are sent from files', () => {
     const { client, socket } = await connection();
     const written = vi.spyOn(socket, 'write');
     const listener = { drained: vi.fn(), broke: vi.fn() };
-    const writer = new AnswerWriter(socket, new BufferPool(), new Scheduler(new SystemClock()), listener);
+    const writer = new ResponseWriter(socket, new BufferPool(), new Scheduler(new SystemClock()), listener);
     const large = contents.subarray(0, 4e6);
     const frame = framed(large);
     const sent = vi.fn();
@@ -249,7 +249,7 @@ describe('answers that are sent from files', () => {
   test('are sent once if they come just after the last piece of the one before', async () => {
     const { client, socket } = await connection();
     const listener = { drained: vi.fn(), broke: vi.fn() };
-    const writer = new AnswerWriter(socket, new BufferPool(), new Scheduler(new SystemClock()), listener);
+    const writer = new ResponseWriter(socket, new BufferPool(), new Scheduler(new SystemClock()), listener);
     const [first, second] = [contents.subarray(0, 300_000), contents.subarray(1e6, 2e6)];
     writer.write([framed(first)], () => queueMicrotask(() => writer.write([framed(second)])));
     expect((await client.frame()).equals(first)).toBe(true);
@@ -269,7 +269,7 @@ describe('answers that are sent from files', () => {
       return false;
     });
     const listener = { drained: vi.fn(), broke: vi.fn() };
-    const writer = new AnswerWriter(socket, new BufferPool(), new Scheduler(new SystemClock()), listener);
+    const writer = new ResponseWriter(socket, new BufferPool(), new Scheduler(new SystemClock()), listener);
     const region: FileRegion = { length: 1e6, fill: () => undefined, sendTo: () => 0 };
     const gone = vi.fn();
     socket.destroy();

@@ -15,13 +15,13 @@ async function turns(port: number, count = 100): Promise<void> {
 
 describe('back-pressure', () => {
   test('a client that does not read its answers is not read, and goes on when it reads', async () => {
-    const answer = Buffer.alloc(100_000, 1);
+    const response = Buffer.alloc(100_000, 1);
     let started = 0;
     const { port } = await startServer(
       (frame) => {
         if (frame.toString() === 'turn') return [frame];
         started++;
-        return Promise.resolve([answer]);
+        return Promise.resolve([response]);
       },
       { limits: { writeHighWaterBytes: 200_000, maxInFlightPerConnection: { requests: 4, bytes: 1_000_000 } } },
     );
@@ -55,7 +55,7 @@ describe('back-pressure', () => {
     expect(server.queuedRequestBytes).toBeLessThanOrEqual(2 * READ_BYTES);
     for (const [index, body] of bodies.entries()) {
       await held.started(index + 1);
-      held.answer(body, 'done');
+      held.response(body, 'done');
       expect(await client.text()).toBe('done');
     }
     expect(server.queuedRequestBytes).toBe(0);
@@ -75,11 +75,11 @@ describe('back-pressure', () => {
     for (const [index, client] of clients.entries()) client.send(Buffer.concat(bodies[index]!.map(framed)));
     const elsewhere = await startServer(echo);
     let highest = 0;
-    for (let answered = 0; answered < 80; answered++) {
-      await held.started(answered + 1);
-      if (answered % 10 === 0) await turns(elsewhere.port);
+    for (let responded = 0; responded < 80; responded++) {
+      await held.started(responded + 1);
+      if (responded % 10 === 0) await turns(elsewhere.port);
       highest = Math.max(highest, server.queuedRequestBytes);
-      held.answer(held.bodies[answered]!, 'done');
+      held.response(held.bodies[responded]!, 'done');
     }
     for (const client of clients) for (let index = 0; index < 10; index++) expect(await client.text()).toBe('done');
     // 12 MB were sent.
@@ -209,7 +209,7 @@ describe('back-pressure', () => {
     client.socket.resetAndDestroy();
     while (server.connectionCount > 0) await new Promise((resolve) => setImmediate(resolve));
     expect(server.queuedRequestBytes).toBe(5);
-    held.answer('a');
+    held.response('a');
     await new Promise((resolve) => setImmediate(resolve));
     expect(server.queuedRequestBytes).toBe(0);
   });
@@ -269,7 +269,7 @@ describe('idle connections', () => {
     client.send(framed('long poll'));
     await held.started(1);
     await clock.advance(100_000);
-    held.answer('long poll');
+    held.response('long poll');
     expect(await client.text()).toBe('answer to long poll');
     await clock.advance(1_010);
     await client.closed;

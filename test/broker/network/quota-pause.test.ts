@@ -1,4 +1,4 @@
-/** `AnswerTurn.pause`: a client over its quota gets its answer at once, and is then not read for a time. */
+/** `ResponseTurn.pause`: a client over its quota gets its answer at once, and is then not read for a time. */
 import { expect, test } from 'vitest';
 import type { NetLimits } from '../../../src/broker/network/limits.ts';
 import type { FrameHandler } from '../../../src/common/net/connection.ts';
@@ -71,7 +71,7 @@ test('the time begins when the answer is sent, and no request starts before', as
   client.send(Buffer.concat(['held', 'next'].map(framed)));
   await held.started(1);
   await clock.advance(5000);
-  held.answer('held');
+  held.response('held');
   expect(await client.text()).toBe('answer to held');
   await clock.advance(99);
   await turns();
@@ -105,14 +105,14 @@ test('of two pauses the longer one counts, and requests in flight are answered m
   client.send(Buffer.concat(['a', 'b', 'c'].map(framed)));
   await held.started(3);
   turnOf.get('a')!(1000);
-  held.answer('a');
+  held.response('a');
   expect(await client.text()).toBe('answer to a');
   turnOf.get('b')!(100);
-  held.answer('b');
+  held.response('b');
   expect(await client.text()).toBe('answer to b');
   client.send(framed('next'));
   await clock.advance(999);
-  held.answer('c');
+  held.response('c');
   expect(await client.text()).toBe('answer to c');
   expect(turnOf.has('next')).toBe(false);
   await clock.advance(1);

@@ -28,9 +28,9 @@ describe('requests', () => {
     client.send(Buffer.concat(['a', 'b', 'c'].map(framed)));
     await held.started(3);
     expect(held.bodies).toEqual(['a', 'b', 'c']);
-    held.answer('c');
-    held.answer('b');
-    held.answer('a');
+    held.response('c');
+    held.response('b');
+    held.response('a');
     expect([await client.text(), await client.text(), await client.text()]).toEqual([
       'answer to a',
       'answer to b',
@@ -42,9 +42,9 @@ describe('requests', () => {
     const write = vi.spyOn(Socket.prototype, 'write');
     onTestFinished(() => write.mockRestore());
     const handler: FrameHandler = (frame) => {
-      const answer = new SyncPromise<Buffer[]>();
-      answer.resolve([frame]);
-      return answer;
+      const response = new SyncPromise<Buffer[]>();
+      response.resolve([frame]);
+      return response;
     };
     // Its time stands still, so the connection's turn is long enough on a busy machine, too.
     const { port } = await startServer(handler, { clock: new SimulatedClock() });
@@ -61,7 +61,7 @@ describe('requests', () => {
     const client = await TestClient.connect(port);
     client.send(Buffer.concat(['fast 1', 'slow', 'fast 2'].map(framed)));
     expect(await client.text()).toBe('fast 1');
-    held.answer('slow');
+    held.response('slow');
     expect([await client.text(), await client.text()]).toEqual(['answer to slow', 'fast 2']);
   });
 
@@ -71,9 +71,9 @@ describe('requests', () => {
     const client = await TestClient.connect(port);
     client.send(Buffer.concat(['a', 'acks=0', 'b'].map(framed)));
     await held.started(3);
-    held.answer('b');
-    held.answer('acks=0', null);
-    held.answer('a');
+    held.response('b');
+    held.response('acks=0', null);
+    held.response('a');
     expect([await client.text(), await client.text()]).toEqual(['answer to a', 'answer to b']);
   });
 
@@ -86,7 +86,7 @@ describe('requests', () => {
     await held.started(1);
     quick.send(framed('small'));
     expect(await quick.text()).toBe('small');
-    held.answer('long');
+    held.response('long');
     expect(await busy.text()).toBe('answer to long');
   });
 
@@ -102,7 +102,7 @@ describe('requests', () => {
     flood.send(Buffer.concat(new Array<Buffer>(12_000).fill(tiny)));
     quick.send(framed('quick'));
     expect(await quick.text()).toBe('quick');
-    for (let answers = 0; answers < 12_000; answers++) await flood.frame();
+    for (let responses = 0; responses < 12_000; responses++) await flood.frame();
     expect(order.indexOf('quick')).toBeLessThan(12_000);
   });
 
@@ -118,12 +118,12 @@ describe('requests', () => {
     other.send(framed('x'));
     await held.started(3);
     expect(held.bodies).toEqual(['a', 'b', 'x']);
-    held.answer('b');
+    held.response('b');
     await held.started(4);
-    held.answer('a');
+    held.response('a');
     await held.started(5);
     expect(held.bodies).toEqual(['a', 'b', 'x', 'c', 'd']);
-    for (const body of ['c', 'd', 'x']) held.answer(body);
+    for (const body of ['c', 'd', 'x']) held.response(body);
     for (const body of ['a', 'b', 'c', 'd']) expect(await client.text()).toBe(`answer to ${body}`);
     expect(server.queuedRequestBytes).toBe(0);
   });
@@ -137,10 +137,10 @@ describe('requests', () => {
     const [first, second] = ['1'.repeat(5000), '2'.repeat(5000)];
     client.send(Buffer.concat([framed(first), framed(second)]));
     await held.started(1);
-    held.answer(first, 'one');
+    held.response(first, 'one');
     expect(await client.text()).toBe('one');
     await held.started(2);
-    held.answer(second, 'two');
+    held.response(second, 'two');
     expect(await client.text()).toBe('two');
   });
 
@@ -150,9 +150,9 @@ describe('requests', () => {
     const client = await TestClient.connect(port);
     client.send(Buffer.concat(['a', 'bad', 'c'].map(framed)));
     await held.started(3);
-    held.answer('c');
+    held.response('c');
     held.fail('bad', new Error('no such thing'));
-    held.answer('a');
+    held.response('a');
     expect(await client.text()).toBe('answer to a');
     await expect(client.frame()).rejects.toThrow('closed');
     expect(warnings()).toEqual(['connection is closed: a request failed: no such thing']);
@@ -212,8 +212,8 @@ describe('requests', () => {
     const client = await TestClient.connect(port);
     client.socket.end(Buffer.concat(['a', 'b'].map(framed)));
     await held.started(2);
-    held.answer('a');
-    held.answer('b');
+    held.response('a');
+    held.response('b');
     expect([await client.text(), await client.text()]).toEqual(['answer to a', 'answer to b']);
     await client.closed;
     expect(gone).toBe(2);
@@ -259,12 +259,12 @@ describe('requests', () => {
     await held.started(2);
     other.send(framed('other'));
     await held.started(3);
-    held.answer('small');
+    held.response('small');
     expect(await client.text()).toBe('answer to small');
     expect(held.bodies).toEqual(['small', 'large', 'other']);
-    held.answer('large');
+    held.response('large');
     await held.started(4);
-    held.answer('next');
+    held.response('next');
     expect([await client.text(), await client.text()]).toEqual(['answer to large', 'answer to next']);
   });
 
@@ -299,9 +299,9 @@ describe('requests', () => {
     const client = await TestClient.connect(port);
     client.send(Buffer.concat(['first', 'large', 'last'].map(framed)));
     await held.started(2);
-    held.answer('last');
+    held.response('last');
     expect(events).toEqual([]);
-    held.answer('first');
+    held.response('first');
     expect(await client.text()).toBe('answer to first');
     expect(await client.text()).toBe('the large answer');
     expect(events).toEqual(['turn came: true', 'sent']);

@@ -90,10 +90,10 @@ describe('stop', () => {
     await idle.closed;
     await expect(TestClient.connect(port)).rejects.toThrow('ECONNREFUSED');
     busy.send(framed('later'));
-    held.answer('a');
+    held.response('a');
     expect(await busy.text()).toBe('answer to a');
     await held.started(2);
-    held.answer('b');
+    held.response('b');
     expect(await busy.text()).toBe('answer to b');
     await busy.closed;
     await stopped;
@@ -102,8 +102,8 @@ describe('stop', () => {
   });
 
   test('sends a large answer whole to a client that reads slowly', async () => {
-    const answer = Buffer.alloc(20_000_000, 9);
-    const { port, server } = await startServer(() => [answer]);
+    const response = Buffer.alloc(20_000_000, 9);
+    const { port, server } = await startServer(() => [response]);
     const client = await TestClient.connect(port);
     client.socket.pause();
     client.send(framed('big'));
@@ -113,7 +113,7 @@ describe('stop', () => {
     }
     const stopped = server.stop(60_000);
     client.socket.resume();
-    expect((await client.frame()).equals(answer)).toBe(true);
+    expect((await client.frame()).equals(response)).toBe(true);
     await stopped;
   });
 
@@ -131,7 +131,7 @@ describe('stop', () => {
     await stopped;
     await client.closed;
     expect(warnings()).toEqual(['closed connections whose requests had not ended before the stop']);
-    held.answer('stuck');
+    held.response('stuck');
   });
 
   test('of one listener leaves the others as they are', async () => {
@@ -206,8 +206,8 @@ describe('a closed connection', () => {
     await held.started(2);
     leaving.socket.resetAndDestroy();
     await leaving.closed;
-    held.answer('leaving');
-    held.answer('staying');
+    held.response('leaving');
+    held.response('staying');
     expect(await staying.text()).toBe('answer to staying');
   });
 });

@@ -191,7 +191,7 @@ export const echo: FrameHandler = (frame) => [Buffer.from(frame)];
 /** Keeps every request open until the test answers it. */
 export class HeldRequests {
   readonly bodies: string[] = [];
-  readonly #answer = new Map<string, (answer: readonly Buffer[] | null) => void>();
+  readonly #response = new Map<string, (response: readonly Buffer[] | null) => void>();
   readonly #fail = new Map<string, (error: Error) => void>();
   #wake: (() => void) | null = null;
 
@@ -200,7 +200,7 @@ export class HeldRequests {
     this.bodies.push(body);
     this.#wake?.();
     return new Promise((resolve, reject) => {
-      this.#answer.set(body, resolve);
+      this.#response.set(body, resolve);
       this.#fail.set(body, reject);
     });
   };
@@ -214,8 +214,8 @@ export class HeldRequests {
     }
   }
 
-  answer(body: string, answer: string | null = `answer to ${body}`): void {
-    this.#answer.get(body)!(answer === null ? null : [Buffer.from(answer)]);
+  response(body: string, response: string | null = `answer to ${body}`): void {
+    this.#response.get(body)!(response === null ? null : [Buffer.from(response)]);
   }
 
   fail(body: string, error: Error): void {

@@ -27,9 +27,9 @@ async function tlsClient(port: number, options: ConnectionOptions = {}): Promise
 
 /** Sends text, and resolves with what is answered. */
 async function echoed(socket: TLSSocket, text: string): Promise<string> {
-  const answer = once(socket, 'data');
+  const response = once(socket, 'data');
   socket.write(framed(text));
-  return ((await answer)[0] as Buffer).subarray(4).toString();
+  return ((await response)[0] as Buffer).subarray(4).toString();
 }
 
 /**

@@ -13,14 +13,14 @@ const saslListener: ListenerConfig = {
 
 /** Echoes, and knows who says `login`, at once or when it is answered. */
 const loginHandler: FrameHandler = (frame, connection) => {
-  const answer = [Buffer.from(frame)];
+  const response = [Buffer.from(frame)];
   const text = frame.length < 100 ? frame.toString() : '';
   if (text.startsWith('login')) connection.admit();
-  if (!text.endsWith('later')) return answer;
+  if (!text.endsWith('later')) return response;
   return new Promise((resolve) =>
     setImmediate(() => {
       if (text === 'later') connection.admit();
-      resolve(answer);
+      resolve(response);
     }),
   );
 };

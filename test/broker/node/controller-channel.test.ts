@@ -23,7 +23,7 @@ class Controllers {
   active: number | undefined = 1;
   /** Controllers to which no connection can be established. */
   readonly silent = new Set<number>();
-  readonly #answers: Readonly<Record<number, () => object | Promise<object>>>;
+  readonly #responses: Readonly<Record<number, () => object | Promise<object>>>;
   readonly channel = new ControllerChannel({
     clock: this.time,
     sessionTimeoutMs: SESSION_MS,
@@ -35,8 +35,8 @@ class Controllers {
     applied: () => Promise.resolve(),
   });
 
-  constructor(answers: Readonly<Record<number, () => object | Promise<object>>>) {
-    this.#answers = answers;
+  constructor(responses: Readonly<Record<number, () => object | Promise<object>>>) {
+    this.#responses = responses;
   }
 
   allocate(): Promise<object> {
@@ -52,7 +52,7 @@ class Controllers {
     const send = async ([{ name }]: readonly [{ readonly name: string }, unknown], body: object): Promise<object> => {
       this.asked.push(`${id}: ${name}`);
       this.bodies.push(body);
-      return Promise.race([this.#answers[id]!(), closed]);
+      return Promise.race([this.#responses[id]!(), closed]);
     };
     const link = { isClosed: false, send, close: () => giveUp(new ConnectionError('closed')) };
     return link as unknown as BrokerLink;

@@ -13,13 +13,13 @@ function bench() {
   const clock = new SimulatedClock(0);
   const fatal: Error[] = [];
   const told: (readonly string[])[] = [];
-  let answer: { resolve(): void; reject(error: Error): void } | undefined;
+  let response: { resolve(): void; reject(error: Error): void } | undefined;
   const life = {
     epoch: 1,
     reportOfflineDirectories: (directories: readonly string[]) => {
       told.push(directories);
       return new Promise<void>((resolve, reject) => {
-        answer = { resolve, reject };
+        response = { resolve, reject };
       });
     },
   };
@@ -42,19 +42,19 @@ function bench() {
     { directories: () => directories } as Partial<LogManager> as LogManager,
     { onDirectoryFailure: () => {} } as Partial<ReplicaManager> as ReplicaManager,
   );
-  return { clock, fatal, told, logDirs, answer: () => answer! };
+  return { clock, fatal, told, logDirs, response: () => response! };
 }
 
 const settled = () => new Promise((resolve) => setImmediate(resolve));
 
 describe('a failed log dir', () => {
   it('is told once the broker is registered', async () => {
-    const { clock, fatal, told, logDirs, answer } = bench();
+    const { clock, fatal, told, logDirs, response } = bench();
     logDirs.failed();
     expect(told).toEqual([]);
     logDirs.registered();
     expect(told).toEqual([['/b']]);
-    answer().resolve();
+    response().resolve();
     await settled();
     clock.advance(TIMEOUT_MS * 2);
     expect(fatal).toEqual([]);
@@ -70,9 +70,9 @@ describe('a failed log dir', () => {
   });
 
   it('ends the broker when the controller refuses it', async () => {
-    const { fatal, logDirs, answer } = bench();
+    const { fatal, logDirs, response } = bench();
     logDirs.registered();
-    answer().reject(new Error('NOT_CONTROLLER'));
+    response().reject(new Error('NOT_CONTROLLER'));
     await settled();
     expect(fatal).toMatchObject([{ cause: { message: 'NOT_CONTROLLER' } }]);
   });

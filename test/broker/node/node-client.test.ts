@@ -52,15 +52,15 @@ it('a broker reaches others over sockets, and itself without one', async () => {
   await expect(ask(7)).rejects.toThrow(ConnectionError);
 });
 
-/** Other nodes answer when `answer` is called. */
+/** Other nodes answer when `response` is called. */
 function silentNodes() {
-  const opened: { answer: () => void; isClosed: boolean }[] = [];
+  const opened: { response: () => void; isClosed: boolean }[] = [];
   const client = new NodeClient({
     listenerName: 'NODES',
     connect: async () => {
-      const link = { answer: () => {}, isClosed: false };
+      const link = { response: () => {}, isClosed: false };
       opened.push(link);
-      const send = () => new Promise((resolve) => Object.assign(link, { answer: () => resolve({}) }));
+      const send = () => new Promise((resolve) => Object.assign(link, { response: () => resolve({}) }));
       const close = () => void Object.assign(link, { isClosed: true });
       return Object.assign(link, { send, close, versionOf: () => 0 }) as unknown as BrokerLink;
     },
@@ -74,7 +74,7 @@ it('slow requests delay only those on the same connection', async () => {
   const { ask, opened } = silentNodes();
   const all = [ask(1, 'slow'), ask(1, 'slow'), ask(1, 'heartbeats'), ask(2, 'slow')];
   await expect.poll(() => opened.length).toBe(3);
-  opened[1]!.answer();
+  opened[1]!.response();
   await all[2];
   expect(opened).toHaveLength(3);
 });

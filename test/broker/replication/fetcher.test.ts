@@ -6,14 +6,14 @@ import type { fetchRequest } from '../../../protocol/schema/01-fetch.ts';
 import type { Encodable } from '../../../protocol/schema/table.ts';
 import { encodeProducerSnapshot } from '../../../src/broker/log/appends/producer-snapshot.ts';
 import type { LocalStart } from '../../../src/broker/log/remote-part.ts';
-import { type FetchAnswer, Fetcher, type LeaderLog } from '../../../src/broker/replication/fetching/fetcher.ts';
+import { Fetcher, type FetchOutcome, type LeaderLog } from '../../../src/broker/replication/fetching/fetcher.ts';
 import type { Partition } from '../../../src/broker/replication/partition.ts';
 import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
 import { batch, TOPIC_ID } from '../log/fixture.ts';
 import { Replicas, throttle } from './replicas.ts';
 
 type Request = Encodable<typeof fetchRequest>;
-type PartitionAnswer = Partial<FetchAnswer['responses'][number]['partitions'][number]>;
+type PartitionResponse = Partial<FetchOutcome['responses'][number]['partitions'][number]>;
 
 const SESSION = 7;
 const MAX_BACKOFF_MS = 1000;
@@ -25,8 +25,8 @@ class Bench {
   readonly fetcher: Fetcher;
   /** `follower.replication.throttled.rate` */
   bytesPerSecond = Number.POSITIVE_INFINITY;
-  readonly #requests: { request: Request; resolve(answer: FetchAnswer): void; reject(error: unknown): void }[] = [];
-  #answered = 0;
+  readonly #requests: { request: Request; resolve(response: FetchOutcome): void; reject(error: unknown): void }[] = [];
+  #responded = 0;
   leaderLog: () => Promise<LeaderLog> = () => Promise.reject(new Error('nobody asked for it'));
 
   constructor(replicas: Replicas) {
@@ -61,11 +61,11 @@ class Bench {
 
   /** The requests that wait for an answer. */
   get waiting(): Request[] {
-    return this.#requests.slice(this.#answered).map(({ request }) => request);
+    return this.#requests.slice(this.#responded).map(({ request }) => request);
   }
 
   /** Answers the oldest request. */
-  async answer(partition?: PartitionAnswer, more: Partial<FetchAnswer> = {}): Promise<void> {
+  async response(partition?: PartitionResponse, more: Partial<FetchOutcome> = {}): Promise<void> {
     const partitions = [
       {
         ...{ partitionIndex: 0, errorCode: 0, highWatermark: 0, lastStableOffset: -1, logStartOffset: 0 },
@@ -75,13 +75,13 @@ class Bench {
       },
     ];
     const responses = partition === undefined ? [] : [{ topic: '', topicId: TOPIC_ID, partitions }];
-    const answer = { throttleTimeMs: 0, errorCode: 0, sessionId: SESSION, responses, nodeEndpoints: [], ...more };
-    this.#requests[this.#answered++]!.resolve(answer);
+    const response = { throttleTimeMs: 0, errorCode: 0, sessionId: SESSION, responses, nodeEndpoints: [], ...more };
+    this.#requests[this.#responded++]!.resolve(response);
     await this.turn();
   }
 
   async fail(error: unknown): Promise<void> {
-    this.#requests[this.#answered++]!.reject(error);
+    this.#requests[this.#responded++]!.reject(error);
     await this.turn();
   }
 }
@@ -105,7 +105,7 @@ describe('a fetcher', () => {
         topics: [{ topicId: TOPIC_ID, partitions: [{ ...asked, partitionMaxBytes: 1000 }] }],
       },
     ]);
-    await bench.answer({ records: records(0, 'a', 'b'), highWatermark: 1 });
+    await bench.response({ records: records(0, 'a', 'b'), highWatermark: 1 });
     expect([bench.follower.log.logEndOffset, bench.follower.log.highWatermark]).toEqual([2, 1]);
     expect(bench.waiting).toMatchObject([
       {
@@ -113,43 +113,43 @@ describe('a fetcher', () => {
         topics: [{ partitions: [{ ...asked, fetchOffset: 2, lastFetchedEpoch: 1 }] }],
       },
     ]);
-    await bench.answer({ highWatermark: 2 });
+    await bench.response({ highWatermark: 2 });
     expect(bench.waiting).toMatchObject([{ sessionEpoch: 2, topics: [] }]);
     expect(bench.follower.log.highWatermark).toBe(2);
   });
 
   it('asks for a new epoch at once, while a fetch waits, and ignores the answer to the earlier one', async () => {
     const bench = await following();
-    await bench.answer({});
+    await bench.response({});
     bench.replicas.elect(1);
     await bench.follow();
     const [, second] = bench.waiting;
     expect(second).toMatchObject({ sessionEpoch: 2, topics: [{ partitions: [{ currentLeaderEpoch: 2 }] }] });
-    await bench.answer({ records: records(0, 'of the earlier epoch') });
+    await bench.response({ records: records(0, 'of the earlier epoch') });
     expect(bench.follower.log.logEndOffset).toBe(0);
     expect(bench.waiting).toHaveLength(1);
-    await bench.answer({ records: records(0, 'a') });
+    await bench.response({ records: records(0, 'a') });
     expect(bench.follower.log.logEndOffset).toBe(1);
   });
 
   it('forgets a partition that it no longer follows', async () => {
     const bench = await following();
-    await bench.answer({});
+    await bench.response({});
     bench.fetcher.remove(bench.follower);
-    await bench.answer({ records: records(0, 'a') });
+    await bench.response({ records: records(0, 'a') });
     expect([bench.follower.log.logEndOffset, bench.waiting]).toEqual([0, []]);
   });
 
   it('begins another session when the leader has lost the earlier one', async () => {
     const bench = await following();
-    await bench.answer({});
-    await bench.answer(undefined, { errorCode: ErrorCode.FETCH_SESSION_ID_NOT_FOUND, sessionId: 0 });
+    await bench.response({});
+    await bench.response(undefined, { errorCode: ErrorCode.FETCH_SESSION_ID_NOT_FOUND, sessionId: 0 });
     expect(bench.waiting).toMatchObject([{ sessionEpoch: 0, topics: [{ partitions: [{ partition: 0 }] }] }]);
   });
 
   it('names all partitions each time, and waits, when the leader has no room for a session', async () => {
     const bench = await following();
-    await bench.answer({}, { sessionId: 0 });
+    await bench.response({}, { sessionId: 0 });
     expect(bench.waiting).toMatchObject([{ sessionEpoch: 0, maxWaitMs: 500, topics: [{ partitions: [{}] }] }]);
   });
 
@@ -157,20 +157,20 @@ describe('a fetcher', () => {
     'tries again after %s, with longer pauses',
     async (error) => {
       const bench = await following();
-      await bench.answer({ errorCode: ErrorCode[error] });
+      await bench.response({ errorCode: ErrorCode[error] });
       for (const pauseMs of [10, 20, 40, 80, 160, 320, 640, 1000, 1000]) {
         expect(bench.waiting).toEqual([]);
         await bench.replicas.clock.advance(pauseMs - 1);
         expect(bench.waiting).toEqual([]);
         await bench.replicas.clock.advance(1);
-        await bench.answer({ errorCode: ErrorCode[error] });
+        await bench.response({ errorCode: ErrorCode[error] });
       }
     },
   );
 
   it('waits for metadata when the leader is in a later epoch', async () => {
     const bench = await following();
-    await bench.answer({ errorCode: ErrorCode.FENCED_LEADER_EPOCH });
+    await bench.response({ errorCode: ErrorCode.FENCED_LEADER_EPOCH });
     await bench.replicas.clock.advance(10 * MAX_BACKOFF_MS);
     expect(bench.waiting).toEqual([]);
     bench.replicas.elect(1);
@@ -182,17 +182,17 @@ describe('a fetcher', () => {
     const bench = await following();
     const damaged = records(0, 'a');
     damaged[damaged.length - 1]! ^= 1;
-    await bench.answer({ records: damaged });
+    await bench.response({ records: damaged });
     expect([bench.follower.log.logEndOffset, bench.waiting]).toEqual([0, []]);
     await bench.replicas.clock.advance(10);
-    await bench.answer({ records: records(0, 'a') });
+    await bench.response({ records: records(0, 'a') });
     expect(bench.follower.log.logEndOffset).toBe(1);
   });
 
   it('asks where the log of the leader is when its own end is not in it', async () => {
     const bench = await following();
     bench.leaderLog = async () => ({ logStartOffset: 5, logEndOffset: 9 });
-    await bench.answer({ errorCode: ErrorCode.OFFSET_OUT_OF_RANGE });
+    await bench.response({ errorCode: ErrorCode.OFFSET_OUT_OF_RANGE });
     expect(bench.waiting).toMatchObject([{ topics: [{ partitions: [{ fetchOffset: 5, logStartOffset: 5 }] }] }]);
   });
 
@@ -203,7 +203,7 @@ describe('a fetcher', () => {
     bench.bytesPerSecond = 100;
     await bench.follow();
     const first = records(0, 'a'.repeat(100));
-    await bench.answer({ records: first, highWatermark: 2 });
+    await bench.response({ records: first, highWatermark: 2 });
     expect(bench.waiting).toEqual([]);
     // The average of the time since the first bytes, looked at every half second.
     const allowedAfterMs = Math.ceil((first.length * 10) / 500) * 500;
@@ -212,13 +212,13 @@ describe('a fetcher', () => {
     await bench.replicas.clock.advance(1);
     expect(bench.waiting).toMatchObject([{ topics: [{ partitions: [{ fetchOffset: 1 }] }] }]);
     // Nothing is committed that it does not have.
-    await bench.answer({ records: records(1, 'b'.repeat(1000)), highWatermark: 2 });
+    await bench.response({ records: records(1, 'b'.repeat(1000)), highWatermark: 2 });
     expect(bench.waiting).toHaveLength(1);
   });
 
   it('begins anew after a lost connection, and at once if a partition gets a new leader epoch', async () => {
     const bench = await following();
-    await bench.answer({});
+    await bench.response({});
     await bench.fail(new KafkaError('NETWORK_EXCEPTION', 'the connection broke'));
     expect(bench.waiting).toEqual([]);
     await bench.replicas.clock.advance(10);
@@ -242,7 +242,7 @@ describe('a fetcher whose next records are only in remote storage (KIP-405)', ()
       ...{ highestOffset: 4, copiedUntil: () => 5, segments: () => [], read: vi.fn(), poll: vi.fn() },
       startFor: () => lookup,
     };
-    await bench.answer({ errorCode: ErrorCode.OFFSET_MOVED_TO_TIERED_STORAGE });
+    await bench.response({ errorCode: ErrorCode.OFFSET_MOVED_TO_TIERED_STORAGE });
     const finishLookup = (): Promise<void> => {
       const epochs = [{ epoch: 1, startOffset: 0 }];
       finish({ offset: 5, logStartOffset: 0, epochs, producerSnapshot: encodeProducerSnapshot([]) });

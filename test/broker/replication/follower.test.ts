@@ -106,13 +106,13 @@ describe('a follower', () => {
     const replicas = await Replicas.open(2);
     await replicas.append('a');
     const { follower, log } = replicas.get(2);
-    const { data, ...answer } = await replicas.fetch(2, follower!.nextFetch);
+    const { data, ...response } = await replicas.fetch(2, follower!.nextFetch);
     const records = Buffer.concat(data.records);
-    await follower!.take({ ...answer, records, fetchOffset: 5 });
+    await follower!.take({ ...response, records, fetchOffset: 5 });
     expect(log.logEndOffset).toBe(0);
     // Another leader epoch, though of the same leader.
     replicas.elect(1);
-    await follower!.take({ ...answer, records, fetchOffset: 0 });
+    await follower!.take({ ...response, records, fetchOffset: 0 });
     expect([log.logEndOffset, replicas.get(2).follower === follower]).toEqual([0, false]);
   });
 

@@ -14,12 +14,12 @@ function bench() {
   const lines: string[] = [];
   const requests: {
     request: PartitionAlterations;
-    answer: (topics: AlteredTopic[]) => void;
+    response: (topics: AlteredTopic[]) => void;
     fail: (e: Error) => void;
   }[] = [];
   const changes = new IsrChanges({
     ...{ clock, logger: linesLogger(lines), brokerId: 1, brokerEpoch: () => 101 },
-    alterPartitions: (request) => new Promise((answer, fail) => requests.push({ request, answer, fail })),
+    alterPartitions: (request) => new Promise((response, fail) => requests.push({ request, response, fail })),
   });
   const change = (partitionIndex: number) => ({
     ...{ topicId: TOPIC, partitionIndex, leaderEpoch: 1, partitionEpoch: 3 },
@@ -32,7 +32,7 @@ function bench() {
   return { clock, changes, change, requests, sent, lines };
 }
 
-function answerTo({ topics }: PartitionAlterations, error: ErrorName = 'NONE'): AlteredTopic[] {
+function responseTo({ topics }: PartitionAlterations, error: ErrorName = 'NONE'): AlteredTopic[] {
   return topics.map(({ topicId, partitions }) => ({
     topicId,
     partitions: partitions.map(({ partitionIndex, leaderEpoch, partitionEpoch, newIsr }) => {
@@ -53,10 +53,10 @@ describe('changes of the ISR', () => {
     const altered = [0, 1, 2].map((index) => changes.alter(change(index)));
     expect(sent()).toEqual([[0]]);
     expect(requests[0]!.request).toMatchObject({ brokerId: 1, brokerEpoch: 101, topics: [{ topicId: TOPIC }] });
-    requests[0]!.answer(answerTo(requests[0]!.request));
+    requests[0]!.response(responseTo(requests[0]!.request));
     expect(await altered[0]).toMatchObject({ leaderEpoch: 1, partitionEpoch: 4, isr: [1] });
     await expect.poll(sent).toEqual([[0], [1, 2]]);
-    requests[1]!.answer(answerTo(requests[1]!.request));
+    requests[1]!.response(responseTo(requests[1]!.request));
     expect(await Promise.all(altered)).toHaveLength(3);
     expect(lines).toEqual([
       'broker 2 left the in-sync replicas of t-0',
@@ -72,7 +72,7 @@ describe('changes of the ISR', () => {
   ] as const)('that are answered %s are decided: %s', async (error, isFinal) => {
     const { clock, changes, change, requests, sent } = bench();
     const altered = changes.alter(change(0));
-    requests[0]!.answer(answerTo(requests[0]!.request, error));
+    requests[0]!.response(responseTo(requests[0]!.request, error));
     if (isFinal) {
       await expect(altered).rejects.toMatchObject({ error });
       return;
@@ -82,7 +82,7 @@ describe('changes of the ISR', () => {
     expect(sent()).toEqual([[0]]);
     await clock.advance(1);
     expect(sent()).toEqual([[0], [0]]);
-    requests[1]!.answer(answerTo(requests[1]!.request));
+    requests[1]!.response(responseTo(requests[1]!.request));
     await altered;
   });
 
@@ -116,7 +116,7 @@ describe('changes of the ISR', () => {
     expect(requests.length).toBeGreaterThan(15);
     expect(requests.length).toBeLessThan(21);
     await clock.advance(10_000);
-    requests.at(-1)!.answer(answerTo(requests.at(-1)!.request));
+    requests.at(-1)!.response(responseTo(requests.at(-1)!.request));
     await altered;
     const before = requests.length;
     void changes.alter(change(0));

@@ -285,11 +285,11 @@ describe('a leader', () => {
 describe('a fetch of a follower', () => {
   it('is refused while the leader knows of no such replica (FetchFromUnrecognizedFollower)', async () => {
     const replicas = await Replicas.open(2);
-    const answer = async (id: number, currentLeaderEpoch: number) =>
+    const response = async (id: number, currentLeaderEpoch: number) =>
       (await replicas.fetch(id, { fetchOffset: 0, currentLeaderEpoch })).error?.error;
-    expect([await answer(3, 1), await answer(4, -1)]).toEqual(['UNKNOWN_LEADER_EPOCH', 'NOT_LEADER_OR_FOLLOWER']);
+    expect([await response(3, 1), await response(4, -1)]).toEqual(['UNKNOWN_LEADER_EPOCH', 'NOT_LEADER_OR_FOLLOWER']);
     replicas.update({ replicas: [1, 2, 3, 4], addingReplicas: [3, 4] });
-    expect([await answer(3, 1), await answer(4, -1)]).toEqual([undefined, undefined]);
+    expect([await response(3, 1), await response(4, -1)]).toEqual([undefined, undefined]);
   });
 
   it('from before its broker registered again is refused, and counts for nothing (FenceFollowerFetchWithStaleBrokerEpoch)', async () => {
@@ -340,8 +340,8 @@ describe('a fetch of a follower', () => {
     const { log } = replicas.leader;
     expect([log.logEndOffset, log.highWatermark]).toEqual([17, 17]);
     const read = async (lastFetchedEpoch: number, fetchOffset: number) => {
-      const answer = await replicas.fetch(2, { lastFetchedEpoch, fetchOffset, currentLeaderEpoch: 10 });
-      return answer.error?.error ?? answer.divergingEpoch;
+      const response = await replicas.fetch(2, { lastFetchedEpoch, fetchOffset, currentLeaderEpoch: 10 });
+      return response.error?.error ?? response.divergingEpoch;
     };
     expect(await read(2, 5)).toEqual({ epoch: 0, endOffset: 2 });
     expect(await read(0, 4)).toEqual({ epoch: 0, endOffset: 2 });
@@ -370,12 +370,12 @@ describe('a fetch of a follower', () => {
 describe('a consumer that waits', () => {
   /** Its answers, once there are any. */
   function wait(replicas: Replicas, minBytes: number): unknown[] {
-    const answers: unknown[] = [];
+    const responses: unknown[] = [];
     const waiting = replicas.startFetch(undefined, { fetchOffset: 0 }, { maxWaitMs: 60_000, minBytes });
     if (!(waiting instanceof SyncPromise)) throw new Error('nothing had to be waited for');
-    const answered = (answer: unknown) => void answers.push(answer);
-    waiting.then(answered, answered);
-    return answers;
+    const responded = (response: unknown) => void responses.push(response);
+    waiting.then(responded, responded);
+    return responses;
   }
 
   it('for one partition gets new records before their producer is acknowledged', async () => {
@@ -392,12 +392,12 @@ describe('a consumer that waits', () => {
     await replicas.append('a');
     const { sizeInBytes } = replicas.leader.log;
     await replicas.append('b');
-    const answers = wait(replicas, 2 * sizeInBytes);
+    const responses = wait(replicas, 2 * sizeInBytes);
     await replicas.append('c');
     await replicas.fetch(2, { fetchOffset: 1 });
-    expect(answers).toEqual([]);
+    expect(responses).toEqual([]);
     await replicas.fetch(2, { fetchOffset: 2 });
-    expect(answers).toMatchObject([[{ highWatermark: 2, recordsBytes: 2 * sizeInBytes }]]);
+    expect(responses).toMatchObject([[{ highWatermark: 2, recordsBytes: 2 * sizeInBytes }]]);
   });
 
   it('gets what the leader had before it was elected', async () => {
@@ -405,16 +405,16 @@ describe('a consumer that waits', () => {
     await replicas.append('a');
     await replicas.follow(2);
     replicas.elect(2);
-    const answers = wait(replicas, 1);
+    const responses = wait(replicas, 1);
     for (const id of [1, 3]) await replicas.fetch(id, { fetchOffset: 1 });
-    expect(answers).toMatchObject([[{ highWatermark: 1, errorCode: 0 }]]);
+    expect(responses).toMatchObject([[{ highWatermark: 1, errorCode: 0 }]]);
   });
 });
 
 describe('a fetch', () => {
   it('reads nothing and does not wait if its client has disconnected', async () => {
     const replicas = await withTen(1);
-    const disconnected = { answerTurn: () => false };
+    const disconnected = { responseTurn: () => false };
     expect(replicas.startFetch(undefined, { fetchOffset: 0 }, { maxWaitMs: 60_000 }, 1, disconnected)).toBeNull();
   });
 
@@ -425,7 +425,7 @@ describe('a fetch', () => {
     const replicas = await Replicas.open(1);
     await replicas.append('v'.repeat(valueBytes));
     const onSent: (() => void)[] = [];
-    await replicas.startFetch(undefined, { fetchOffset: 0 }, {}, 1, { onAnswerSent: (sent) => onSent.push(sent) });
+    await replicas.startFetch(undefined, { fetchOffset: 0 }, {}, 1, { onResponseSent: (sent) => onSent.push(sent) });
     expect(replicas.fetchMemory.heldBytes).toBe(isHeld ? replicas.leader.log.sizeInBytes : 0);
     for (const sent of onSent) sent();
     expect(replicas.fetchMemory.heldBytes).toBe(0);
@@ -437,7 +437,7 @@ describe('a fetch', () => {
     const { sizeInBytes } = replicas.leader.log;
     const read = async (client: string, id?: number) => {
       const options = { client, isolation: 'logEnd' } as const;
-      const reads = await replicas.startFetch(id, { fetchOffset: 0 }, options, 1, { onAnswerSent: () => {} });
+      const reads = await replicas.startFetch(id, { fetchOffset: 0 }, options, 1, { onResponseSent: () => {} });
       return reads![0]!.recordsBytes;
     };
     for (let i = 0; i < 100; i++) await read('User:mallory');
@@ -451,17 +451,17 @@ describe('a fetch', () => {
 describe('an append with acks=all', () => {
   /** Appends, and notes what becomes of it. */
   async function appendAll(replicas: Replicas, ...records: string[]) {
-    const answers: string[] = [];
+    const responses: string[] = [];
     const { leader } = replicas.leader;
     leader.checkEnoughInSync();
     const { lastOffset } = await replicas.append(...records);
     const append: UncommittedAppend = {
       endOffset: lastOffset + 1,
-      committed: () => void answers.push('committed'),
-      refused: ({ error }) => void answers.push(error),
+      committed: () => void responses.push('committed'),
+      refused: ({ error }) => void responses.push(error),
     };
     leader.whenCommitted(append);
-    return { answers, leader, append };
+    return { responses, leader, append };
   }
 
   it('is acknowledged when all in sync have it', async () => {
@@ -469,15 +469,15 @@ describe('an append with acks=all', () => {
     const first = await appendAll(replicas, 'a');
     const second = await appendAll(replicas, 'b');
     await replicas.fetch(2, { fetchOffset: 2 });
-    expect([first.answers, second.answers]).toEqual([[], []]);
+    expect([first.responses, second.responses]).toEqual([[], []]);
     await replicas.fetch(3, { fetchOffset: 1 });
-    expect([first.answers, second.answers]).toEqual([['committed'], []]);
+    expect([first.responses, second.responses]).toEqual([['committed'], []]);
     await replicas.fetch(3, { fetchOffset: 2 });
-    expect([first.answers, second.answers]).toEqual([['committed'], ['committed']]);
+    expect([first.responses, second.responses]).toEqual([['committed'], ['committed']]);
   });
 
   it('is acknowledged at once by a leader alone', async () => {
-    expect((await appendAll(await Replicas.open(1), 'a')).answers).toEqual(['committed']);
+    expect((await appendAll(await Replicas.open(1), 'a')).responses).toEqual(['committed']);
   });
 
   it('is refused before it is written when too few are in sync', async () => {
@@ -488,38 +488,38 @@ describe('an append with acks=all', () => {
 
   it('gets NOT_ENOUGH_REPLICAS_AFTER_APPEND if the ISR has shrunk after the write', async () => {
     const replicas = await Replicas.open(2, { config: { minInsyncReplicas: 2 } });
-    const { leader, append, answers } = await appendAll(replicas, 'a');
+    const { leader, append, responses } = await appendAll(replicas, 'a');
     await replicas.fetch(2, { fetchOffset: 1 });
     replicas.update({ isr: [1] });
     // A repeated batch, whose first copy was committed.
     leader.whenCommitted(append);
-    expect(answers).toEqual(['committed', 'NOT_ENOUGH_REPLICAS_AFTER_APPEND']);
+    expect(responses).toEqual(['committed', 'NOT_ENOUGH_REPLICAS_AFTER_APPEND']);
   });
 
   it('is refused when the leadership ends, also by a leader that is elected again later', async () => {
     const replicas = await Replicas.open(2);
-    const { leader, append, answers } = await appendAll(replicas, 'a');
+    const { leader, append, responses } = await appendAll(replicas, 'a');
     replicas.elect(2);
-    expect(answers).toEqual(['NOT_LEADER_OR_FOLLOWER']);
+    expect(responses).toEqual(['NOT_LEADER_OR_FOLLOWER']);
     replicas.elect(1);
     leader.whenCommitted(append);
-    expect(answers).toEqual(['NOT_LEADER_OR_FOLLOWER', 'NOT_LEADER_OR_FOLLOWER']);
+    expect(responses).toEqual(['NOT_LEADER_OR_FOLLOWER', 'NOT_LEADER_OR_FOLLOWER']);
   });
 
   it('waits on over a new epoch of the same leader', async () => {
     const replicas = await Replicas.open(2);
-    const { answers } = await appendAll(replicas, 'a');
+    const { responses } = await appendAll(replicas, 'a');
     replicas.elect(1);
-    expect(answers).toEqual([]);
+    expect(responses).toEqual([]);
     await replicas.fetch(2, { fetchOffset: 1 });
-    expect(answers).toEqual(['committed']);
+    expect(responses).toEqual(['committed']);
   });
 
   it('is not answered after forget', async () => {
     const replicas = await Replicas.open(2);
-    const { leader, append, answers } = await appendAll(replicas, 'a');
+    const { leader, append, responses } = await appendAll(replicas, 'a');
     leader.forget(append);
     await replicas.fetch(2, { fetchOffset: 1 });
-    expect(answers).toEqual([]);
+    expect(responses).toEqual([]);
   });
 });

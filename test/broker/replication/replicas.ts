@@ -3,7 +3,7 @@
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { LogConfig } from '../../../src/broker/log/log-config.ts';
 import type { BrokerRegistration, PartitionRegistration } from '../../../src/broker/metadata/image/image.ts';
-import { Fetch, type FetchAnswer, type FetchOptions, type FetchReads } from '../../../src/broker/replication/fetch.ts';
+import { Fetch, type FetchOptions, type FetchOutcome, type FetchReads } from '../../../src/broker/replication/fetch.ts';
 import { FetchMemory, FOLLOWERS } from '../../../src/broker/replication/fetch-memory.ts';
 import type { AlteredIsr, IsrChange } from '../../../src/broker/replication/leader.ts';
 import { ParkedRequests } from '../../../src/broker/replication/parked-requests.ts';
@@ -184,7 +184,7 @@ export class Replicas {
     wanted: Wanted,
     options: Partial<FetchOptions> = {},
     leaderId = this.registration.leader,
-    response: Partial<FetchAnswer> = {},
+    response: Partial<FetchOutcome> = {},
   ): FetchReads | PromiseLike<FetchReads> {
     const parked = this.#parked.get(leaderId)!;
     const key = JSON.stringify([id, leaderId, wanted]);
@@ -205,7 +205,7 @@ export class Replicas {
         ...options,
       },
       {
-        ...{ answerTurn: () => true, onDisconnect: () => () => {}, onAnswerSent: (sent) => sent() },
+        ...{ responseTurn: () => true, onDisconnect: () => () => {}, onResponseSent: (sent) => sent() },
         ...{ waitEnded: () => {}, hasRecords: false },
         ...response,
       },
@@ -220,8 +220,8 @@ export class Replicas {
   async follow(id: number): Promise<string | undefined> {
     const { follower, leaderId } = this.get(id);
     const wanted = follower!.nextFetch;
-    const answer = await this.fetch(id, wanted, {}, leaderId);
-    const { error, data, highWatermark, logStartOffset, divergingEpoch } = answer;
+    const response = await this.fetch(id, wanted, {}, leaderId);
+    const { error, data, highWatermark, logStartOffset, divergingEpoch } = response;
     if (error !== undefined) return error.error;
     const records = Buffer.concat(data.records);
     await follower!.take({ fetchOffset: wanted.fetchOffset, records, highWatermark, logStartOffset, divergingEpoch });

@@ -59,10 +59,10 @@ it('a leader holds records back from followers outside the ISR, and they wait on
   expect((await replicas.fetch(2, { fetchOffset: 0 }, options)).recordsBytes).toBeGreaterThan(0);
   const waiting = replicas.startFetch(3, { fetchOffset: 0 }, { ...options, maxWaitMs: 500 });
   let isAnswered = false;
-  const answered = (): void => {
+  const responded = (): void => {
     isAnswered = true;
   };
-  if (waiting instanceof SyncPromise) waiting.then(answered, answered);
+  if (waiting instanceof SyncPromise) waiting.then(responded, responded);
   await replicas.append('b');
   expect(isAnswered).toBe(false);
   await replicas.clock.advance(500);

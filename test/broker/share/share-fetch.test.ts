@@ -20,9 +20,9 @@ describe('acquiring', () => {
       await scene.produce(4, 4, 4, 4, 4);
       const [a, b] = [await scene.member(), await scene.member()];
       expect(await a.take({ maxRecords: 5 })).toBe('0-7#1');
-      const answer = await b.fetch({ maxRecords: 2, ...STRICT });
-      expect(answer.acquisitionLockTimeoutMs).toBe(LOCK_MS);
-      expect(deliveredBy(answer).map(({ offset, value }) => [offset, value])).toEqual([
+      const response = await b.fetch({ maxRecords: 2, ...STRICT });
+      expect(response.acquisitionLockTimeoutMs).toBe(LOCK_MS);
+      expect(deliveredBy(response).map(({ offset, value }) => [offset, value])).toEqual([
         [8, 'job'],
         [9, 'job'],
       ]);

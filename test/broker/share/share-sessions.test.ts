@@ -15,7 +15,7 @@ describe('sessions', () => {
     Scene.of({}, async (scene) => {
       await scene.produce(2);
       const [a, b] = [await scene.member(), await scene.member()];
-      const errorOf = async (answer: Promise<{ errorCode: number }>) => (await answer).errorCode;
+      const errorOf = async (response: Promise<{ errorCode: number }>) => (await response).errorCode;
       expect(await errorOf(a.fetch({ shareSessionEpoch: 1 }))).toBe(ErrorCode.SHARE_SESSION_NOT_FOUND);
       expect(await errorOf(a.fetch({ shareSessionEpoch: 0 }, { 0: [[0, 0, ACCEPT]] }))).toBe(ErrorCode.INVALID_REQUEST);
       expect(await errorOf(a.fetch({ shareSessionEpoch: 0, memberId: '' }))).toBe(ErrorCode.INVALID_REQUEST);

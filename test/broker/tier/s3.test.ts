@@ -137,13 +137,13 @@ describe('credentials', () => {
   });
 
   test('come from the role of an instance', async () => {
-    const answers: Record<string, string> = {
+    const responses: Record<string, string> = {
       'PUT /latest/api/token undefined': 'imds',
       'GET /latest/meta-data/iam/security-credentials/ imds': 'broker\n',
       'GET /latest/meta-data/iam/security-credentials/broker imds': JSON.stringify(role),
     };
     const AWS_EC2_METADATA_SERVICE_ENDPOINT = await serve(({ method, url, headers }, response) =>
-      response.end(answers[`${method} ${url} ${headers['x-aws-ec2-metadata-token']}`]),
+      response.end(responses[`${method} ${url} ${headers['x-aws-ec2-metadata-token']}`]),
     );
     expect(await (await signer({ AWS_EC2_METADATA_SERVICE_ENDPOINT })).signed()).toEqual([
       'role',
@@ -153,9 +153,9 @@ describe('credentials', () => {
   });
 
   test("of a container's role are kept until they expire, and a failure shows no secret", async () => {
-    const answers = [JSON.stringify(role), 'very-secret', JSON.stringify({ ...role, AccessKeyId: 'new' })];
+    const responses = [JSON.stringify(role), 'very-secret', JSON.stringify({ ...role, AccessKeyId: 'new' })];
     const AWS_CONTAINER_CREDENTIALS_FULL_URI = await serve(({ headers }, response) =>
-      response.end(headers.authorization === 'identity' ? answers.shift() : ''),
+      response.end(headers.authorization === 'identity' ? responses.shift() : ''),
     );
     const { signed, clock } = await signer({
       AWS_CONTAINER_CREDENTIALS_FULL_URI,

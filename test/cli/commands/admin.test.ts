@@ -160,7 +160,7 @@ test('an unclean election needs a yes', long, async () => {
   await cluster.stop(4);
   await cluster.start(5);
   await until(async () => expect((await samsa('cluster elect --unclean --dry-run')).stdout).toMatch(/thin-0 +- +5/));
-  const typed = (answer: string) => ({ stdin: Object.assign(Readable.from([answer]), { isTTY: true }) });
+  const typed = (response: string) => ({ stdin: Object.assign(Readable.from([response]), { isTTY: true }) });
   await fails('cluster elect --unclean', 2, 'add --yes');
   await fails('cluster elect --unclean', 1, 'nothing was changed', typed('y\n'));
   await becomes('thin', { partitions: [{ leader: null }] });

@@ -143,11 +143,11 @@ test('remove takes a voter out of the quorum under load, and waits for its stop'
   const featureUpdates = [{ feature: 'kraft.version', maxVersionLevel: 1, upgradeType: 1 }];
   await until(async () => {
     const link = await client.any();
-    const answer = await link.send([updateFeaturesRequest, updateFeaturesResponse], {
+    const response = await link.send([updateFeaturesRequest, updateFeaturesResponse], {
       timeoutMs: 5000,
       featureUpdates,
     });
-    expect(answer).toMatchObject({ errorCode: 0 });
+    expect(response).toMatchObject({ errorCode: 0 });
   });
   await until(async () =>
     expect((await samsa('cluster remove 3 --dry-run')).stdout).toContain('would leave the quorum'),

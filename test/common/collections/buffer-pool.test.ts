@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { BufferPool, SMALLEST_POOLED_BYTES } from '../../../src/common/collections/buffer-pool.ts';
+import { BufferPool, MIN_POOLED_BYTES } from '../../../src/common/collections/buffer-pool.ts';
 
 const KIB = 1024;
 
@@ -28,7 +28,7 @@ describe('BufferPool', () => {
 
   it('takes at most a quarter more memory than requested', () => {
     const pool = new BufferPool();
-    const sizes = fc.integer({ min: SMALLEST_POOLED_BYTES, max: 2 * KIB * KIB });
+    const sizes = fc.integer({ min: MIN_POOLED_BYTES, max: 2 * KIB * KIB });
     fc.assert(
       fc.property(sizes, (bytes) => {
         const buffer = pool.take(bytes);

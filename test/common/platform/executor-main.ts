@@ -4,4 +4,4 @@ import { NEVER_MS } from '../../support/timeouts.ts';
 import { double, errors } from './executor-jobs.ts';
 
 const executor = new WorkerExecutor({ file: process.argv[2]!, errors, idleMs: NEVER_MS });
-void executor.run(double, 21).then((answer) => console.log(answer));
+void executor.run(double, 21).then((response) => console.log(response));

@@ -48,8 +48,8 @@ describe.each<[string, () => Executor]>([
 ])('an executor of %s', (_, open) => {
   it('runs jobs and answers each with its own', async () => {
     const executor = open();
-    const answers = await Promise.all(Array.from({ length: 50 }, (_each, n) => executor.run(double, n)));
-    expect(answers).toEqual(Array.from({ length: 50 }, (_each, n) => 2 * n));
+    const responses = await Promise.all(Array.from({ length: 50 }, (_each, n) => executor.run(double, n)));
+    expect(responses).toEqual(Array.from({ length: 50 }, (_each, n) => 2 * n));
     const flipped = await executor.run(flip, Uint8Array.of(0, 1, 255));
     expect([...flipped]).toEqual([255, 254, 0]);
   });
@@ -129,7 +129,7 @@ describe('an executor of worker threads', () => {
     const order: number[] = [];
     const held = executor.run(hold, words);
     await holding(1);
-    const waiting = [1, 2, 3].map((n) => executor.run(double, n).then((answer) => order.push(answer)));
+    const waiting = [1, 2, 3].map((n) => executor.run(double, n).then((response) => order.push(response)));
     open();
     await Promise.all([held, ...waiting]);
     expect(order).toEqual([2, 4, 6]);

@@ -44,16 +44,16 @@ async function call(broker: BrokerProcess, request: Buffer, then?: Buffer): Prom
   socket.write(request);
   const closed = new Promise((resolve) => socket.on('close', resolve));
   await inTime(`${request.subarray(0, 300)}`, closed).finally(() => socket.destroy());
-  const answer = Buffer.concat(parts);
-  const status = answer.toString('latin1', 9, 12);
+  const response = Buffer.concat(parts);
+  const status = response.toString('latin1', 9, 12);
   broker.count(`HTTP ${status}`);
   // 503 asks the client to try again, for instance while a coordinator loads.
   if (status.startsWith('5') && status !== '503') {
     throw new Error(
-      `HTTP ${status}: ${String(answer).split('\r\n\r\n')[1]?.slice(0, 200)}\n${request.subarray(0, 900)}`,
+      `HTTP ${status}: ${String(response).split('\r\n\r\n')[1]?.slice(0, 200)}\n${request.subarray(0, 900)}`,
     );
   }
-  return answer;
+  return response;
 }
 
 /** Returns a function that fills in the placeholders of the corpus. */
@@ -152,8 +152,8 @@ export const websocket = (broker: BrokerProcess, random: FuzzRandom): Promise<vo
         'sec-websocket-key': 'dGhlIHNhbXBsZSBub25jZQ==',
         'sec-websocket-protocol': isBinary ? 'samsa.binary.v1' : 'samsa.json.v1',
       });
-      const answer = await call(broker, upgrade, Buffer.concat([...frames, frameOf(0x88, Buffer.alloc(0))]));
-      if (answer.includes('UNKNOWN_SERVER_ERROR')) throw new Error(`UNKNOWN_SERVER_ERROR on ${path}`);
+      const response = await call(broker, upgrade, Buffer.concat([...frames, frameOf(0x88, Buffer.alloc(0))]));
+      if (response.includes('UNKNOWN_SERVER_ERROR')) throw new Error(`UNKNOWN_SERVER_ERROR on ${path}`);
       await broker.exchange('http', Buffer.concat([upgrade, random.mutated(Buffer.concat(frames))]));
     }
   });

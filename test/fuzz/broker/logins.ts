@@ -58,9 +58,9 @@ async function logIn(broker: BrokerProcess, random: FuzzRandom, client: RawClien
   const step = async (text: string): Promise<string> => {
     const authBytes = random.oneIn(2) ? damagedText(random, text) : Buffer.from(text);
     if (version === 0) return String(await client.sendFrame(authBytes));
-    const answer = await client.request(api.saslAuthenticate, random.below(3), { authBytes });
-    if (answer.errorCode === -1) throw new Error(`UNKNOWN_SERVER_ERROR for ${mechanism}: ${answer.errorMessage}`);
-    return String(answer.authBytes);
+    const response = await client.request(api.saslAuthenticate, random.below(3), { authBytes });
+    if (response.errorCode === -1) throw new Error(`UNKNOWN_SERVER_ERROR for ${mechanism}: ${response.errorMessage}`);
+    return String(response.authBytes);
   };
   await client.request(api.saslHandshake, version, { mechanism: random.oneIn(20) ? random.one(STRINGS) : mechanism });
   if (mechanism === 'PLAIN') await step(`alice\0alice\0${PASSWORD}`);

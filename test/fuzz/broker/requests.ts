@@ -120,16 +120,16 @@ class Round {
   async ask(client: RawClient, { key, version, body, frame }: Made): Promise<void> {
     const { request, response } = byKey.get(key)!;
     try {
-      const answer = decodeResponse(response, version, await inTime('the request', client.sendFrame(frame)));
-      const codes = this.#read(answer, !NOT_LEARNT_FROM.includes(key), []);
+      const result = decodeResponse(response, version, await inTime('the request', client.sendFrame(frame)));
+      const codes = this.#read(result, !NOT_LEARNT_FROM.includes(key), []);
       const code = codes.find((each) => each !== 0) ?? 0;
       this.#broker.count(`${request.name} ${errorName(code)}`);
       const { learnt } = this.#scene;
       for (const epoch of ['sessionEpoch', 'shareSessionEpoch']) {
-        if (Object(answer).errorCode === 0 && epoch in body) learnt[epoch] = Number(body[epoch]) + 1;
+        if (Object(result).errorCode === 0 && epoch in body) learnt[epoch] = Number(body[epoch]) + 1;
       }
-      if (codes.includes(-1) && !ON_PURPOSE.test(shown(answer))) {
-        throw new Error(`UNKNOWN_SERVER_ERROR ${/Message":(".+?")/.exec(shown(answer))?.[1]}`);
+      if (codes.includes(-1) && !ON_PURPOSE.test(shown(result))) {
+        throw new Error(`UNKNOWN_SERVER_ERROR ${/Message":(".+?")/.exec(shown(result))?.[1]}`);
       }
     } catch (cause) {
       throw new Error(`${request.name}: ${Object(cause).message}\nversion ${version}: ${shown(body)}`, { cause });

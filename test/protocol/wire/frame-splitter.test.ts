@@ -24,9 +24,9 @@ function allFrames(splitter: FrameSplitter): Buffer[] {
 }
 
 /** One read of a socket where `waiting` has arrived: into the splitter's room, or into `landingBytes` that are pushed. Returns its size. */
-function readOnce(splitter: FrameSplitter, waiting: Buffer, landingBytes: number, mostBytes: number): number {
-  const room = splitter.room(mostBytes);
-  if (room !== null) expect(room.length).toBeLessThanOrEqual(mostBytes);
+function readOnce(splitter: FrameSplitter, waiting: Buffer, landingBytes: number, maxBytes: number): number {
+  const room = splitter.room(maxBytes);
+  if (room !== null) expect(room.length).toBeLessThanOrEqual(maxBytes);
   const bytes = waiting.subarray(0, room?.length ?? landingBytes);
   if (room === null) splitter.push(bytes);
   else {

@@ -23,9 +23,9 @@ async function configOf({ call }: TestHttp, owner: string, name: string) {
 function as(authorization: string, { url }: TestHttp) {
   return async (method: string, path: string, body?: object) => {
     const headers = { authorization, 'content-type': 'application/json' };
-    const answer = await fetch(`${url}${path}`, { method, headers, body: JSON.stringify(body) ?? null });
-    const text = await answer.text();
-    return { status: answer.status, body: text === '' ? undefined : JSON.parse(text) };
+    const response = await fetch(`${url}${path}`, { method, headers, body: JSON.stringify(body) ?? null });
+    const text = await response.text();
+    return { status: response.status, body: text === '' ? undefined : JSON.parse(text) };
   };
 }
 
@@ -255,10 +255,10 @@ test('a broker reports its history only to a request that names it', async () =>
 test('internal topics cannot grow, be emptied or be deleted', async () => {
   const http = await startHttp();
   expect((await http.call('POST', '/transaction', { records: [{ topic: 't' }] })).status).toBe(200);
-  const answers = [
+  const responses = [
     await http.call('PATCH', '/topics/__transaction_state', { partitions: 60 }),
     await http.call('DELETE', '/topics/__transaction_state/messages'),
     await http.call('DELETE', '/topics/__transaction_state'),
   ];
-  for (const { status, body } of answers) expect(`${status} ${body.detail}`).toMatch(/^400 .*is a system topic/);
+  for (const { status, body } of responses) expect(`${status} ${body.detail}`).toMatch(/^400 .*is a system topic/);
 });

@@ -143,7 +143,7 @@ describe('a login over HTTP', () => {
     const elsewhere = get(`${http.url}/topics`, { localAddress: '127.0.0.2', headers: { authorization: ALICE } });
     expect((await once(elsewhere, 'response'))[0].resume().statusCode).toBe(200);
     const statuses: number[] = [];
-    for (const guess of guesses) void guess.then((answer) => statuses.push(answer.status));
+    for (const guess of guesses) void guess.then((response) => statuses.push(response.status));
     await expect.poll(() => statuses.length).toBe(16);
     await clock.advance(20);
     await Promise.all(guesses);
@@ -217,7 +217,9 @@ describe('the principal of a request', () => {
     let text = '';
     for await (const piece of socket) text += piece;
     const names = text.split('HTTP/1.1 ').slice(1);
-    expect(names.map((answer) => [answer.slice(0, 3), answer.includes('"hers"'), answer.includes('"his"')])).toEqual([
+    expect(
+      names.map((response) => [response.slice(0, 3), response.includes('"hers"'), response.includes('"his"')]),
+    ).toEqual([
       ['200', true, false],
       ['200', true, true],
       ['200', true, false],
@@ -270,9 +272,9 @@ describe('a page, for which the browser logs in,', () => {
     const http = await startSasl();
     const headers = { host: 'broker.example:8082', authorization: ALICE, origin, ...more };
     const asked = request({ host: '127.0.0.1', port: http.httpPort, path: '/consumers/g', method: 'POST', headers });
-    const [answer] = (await once(asked.end(), 'response')) as [IncomingMessage];
-    answer.resume();
-    expect(answer.statusCode).toBe(status);
+    const [response] = (await once(asked.end(), 'response')) as [IncomingMessage];
+    response.resume();
+    expect(response.statusCode).toBe(status);
   });
 
   test.each([

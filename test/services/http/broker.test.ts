@@ -97,8 +97,8 @@ describe('the history', () => {
 test('both need DESCRIBE on the cluster where ACLs are enforced', async () => {
   const http = await startSasl(WITH_ACLS);
   const seen = async () => {
-    const answers = await Promise.all(['/broker', '/broker/history'].map((path) => ask(http, path, ALICE)));
-    return answers.map(({ status, body }) => [status, body.error]);
+    const responses = await Promise.all(['/broker', '/broker/history'].map((path) => ask(http, path, ALICE)));
+    return responses.map(({ status, body }) => [status, body.error]);
   };
   expect(await seen()).toEqual(Array(2).fill([403, 'CLUSTER_AUTHORIZATION_FAILED']));
   await allowAlice(http, [[ResourceType.CLUSTER, CLUSTER_NAME, AclOperation.DESCRIBE]]);

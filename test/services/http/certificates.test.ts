@@ -35,9 +35,9 @@ function statusFor(port: number, shown?: Issued, authorization?: string): Promis
     const to = { host: '127.0.0.1', port, path: '/topics', method: 'POST', agent: false };
     const asked = request(
       { ...to, ca: ca.cert, servername: 'localhost', ...shown, headers },
-      (answer: IncomingMessage) => {
-        answer.resume();
-        resolve(answer.statusCode ?? null);
+      (response: IncomingMessage) => {
+        response.resume();
+        resolve(response.statusCode ?? null);
       },
     );
     asked.on('error', () => resolve(null));
@@ -61,9 +61,9 @@ describe('a certificate over https://', () => {
     const ask = () =>
       new Promise<[boolean, number | undefined]>((resolve, reject) => {
         const to = { host: '127.0.0.1', port: http.listeners[0]!.port, path: '/metrics', agent };
-        const asked = request(to, (answer) => {
-          const isReused = (answer.socket as TLSSocket).isSessionReused();
-          answer.resume().on('end', () => resolve([isReused, answer.statusCode]));
+        const asked = request(to, (response) => {
+          const isReused = (response.socket as TLSSocket).isSessionReused();
+          response.resume().on('end', () => resolve([isReused, response.statusCode]));
         });
         asked.on('error', reject).end();
       });

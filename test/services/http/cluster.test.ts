@@ -7,9 +7,9 @@ test('a cluster is watched and changed through one broker', { tags: 'long' }, as
   onTestFinished(() => cluster.close());
   const call = async (method: string, path: string, body?: object) => {
     const init = { method, headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) ?? null };
-    const answer = await fetch(`${cluster.brokers[0]!.httpUrl}${path}`, init);
-    const text = await answer.text();
-    expect(answer.ok, text).toBe(true);
+    const response = await fetch(`${cluster.brokers[0]!.httpUrl}${path}`, init);
+    const text = await response.text();
+    expect(response.ok, text).toBe(true);
     return text === '' ? undefined : JSON.parse(text);
   };
   const first = async (topic: string) => (await call('GET', `/topics/${topic}`)).partitions[0];

@@ -11,16 +11,16 @@ const startHttp = sharedHttp();
 
 test('the page may load only its own files, and run and send nothing else', async () => {
   const { url } = await startHttp();
-  const answer = await fetch(url);
-  expect(answer.status).toBe(200);
-  expect(answer.headers.get('content-type')).toBe('text/html; charset=utf-8');
-  expect(answer.headers.get('x-content-type-options')).toBe('nosniff');
-  const policy = answer.headers.get('content-security-policy')!.split('; ');
+  const response = await fetch(url);
+  expect(response.status).toBe(200);
+  expect(response.headers.get('content-type')).toBe('text/html; charset=utf-8');
+  expect(response.headers.get('x-content-type-options')).toBe('nosniff');
+  const policy = response.headers.get('content-security-policy')!.split('; ');
   expect(policy).toEqual(
     expect.arrayContaining(["default-src 'none'", "script-src 'self'", "style-src 'self'", "frame-ancestors 'none'"]),
   );
   expect(policy.join()).not.toMatch(/unsafe|\*|http/);
-  const html = await answer.text();
+  const html = await response.text();
   const files = [...html.matchAll(/(?:src|href)="(console\/[^"]+)"/g)].map(([, file]) => file);
   expect(files.length).toBeGreaterThanOrEqual(3);
   for (const file of files) expect((await fetch(`${url}/${file}`)).status).toBe(200);
@@ -72,9 +72,9 @@ test('http.console=read-only tells the page so, and off leaves it out', async ()
 /** As sent: `fetch` decompresses. */
 function getRaw(url: string, accepted: string) {
   return new Promise<{ headers: NodeJS.Dict<string | string[]>; body: Buffer }>((resolve, reject) => {
-    request(url, { headers: { 'accept-encoding': accepted } }, async (answer) => {
-      const body = Buffer.from(await text(answer.setEncoding('latin1')), 'latin1');
-      resolve({ headers: answer.headers, body });
+    request(url, { headers: { 'accept-encoding': accepted } }, async (response) => {
+      const body = Buffer.from(await text(response.setEncoding('latin1')), 'latin1');
+      resolve({ headers: response.headers, body });
     })
       .on('error', reject)
       .end();
@@ -84,7 +84,7 @@ function getRaw(url: string, accepted: string) {
 test('programs that only look whether the broker is there may use HEAD', async () => {
   const { url } = await startHttp();
   for (const path of ['/', '/health', '/ready']) {
-    const answer = await fetch(`${url}${path}`, { method: 'HEAD' });
-    expect([answer.status, await answer.text()], path).toEqual([200, '']);
+    const response = await fetch(`${url}${path}`, { method: 'HEAD' });
+    expect([response.status, await response.text()], path).toEqual([200, '']);
   }
 });

@@ -19,10 +19,10 @@ function make({ httpPort }: TestHttp, options: { readonly localAddress?: string;
           ...(authorization === undefined ? {} : { authorization }),
         },
       },
-      async (answer) => {
+      async (response) => {
         let text = '';
-        for await (const chunk of answer) text += chunk;
-        resolve([answer.statusCode, JSON.parse(text).error_code]);
+        for await (const chunk of response) text += chunk;
+        resolve([response.statusCode, JSON.parse(text).error_code]);
       },
     );
     asked.on('error', reject);

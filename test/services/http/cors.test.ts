@@ -27,9 +27,9 @@ function preflight({ url }: TestHttp, origin: string): Promise<Response> {
 
 test('a page that is named may send JSON, also where it has to log in', async () => {
   const http = await startHttp({ ...ALLOWED, ...USERS });
-  const answer = await preflight(http, PAGE);
-  expect(answer.status).toBe(204);
-  expect(Object.fromEntries(answer.headers)).toMatchObject({
+  const response = await preflight(http, PAGE);
+  expect(response.status).toBe(204);
+  expect(Object.fromEntries(response.headers)).toMatchObject({
     'access-control-allow-origin': PAGE,
     'access-control-allow-methods': expect.stringContaining('POST'),
     'access-control-allow-headers': 'authorization,content-type',
@@ -48,15 +48,15 @@ test.each([
   const http = await startHttp(ALLOWED);
   await http.call('POST', '/topics', { name: 'there' });
   const gone = new AbortController();
-  const answer = await fetch(`${http.url}${path}`, { headers: { origin: PAGE }, signal: gone.signal });
-  expect([answer.status, answer.headers.get('access-control-allow-origin')]).toEqual([status, PAGE]);
+  const response = await fetch(`${http.url}${path}`, { headers: { origin: PAGE }, signal: gone.signal });
+  expect([response.status, response.headers.get('access-control-allow-origin')]).toEqual([status, PAGE]);
   gone.abort();
 });
 
 test('it may read that a login is missing', async () => {
   const { url } = await startHttp({ ...ALLOWED, ...USERS });
-  const answer = await fetch(`${url}/topics`, { headers: { origin: PAGE } });
-  expect([answer.status, answer.headers.get('access-control-allow-origin')]).toEqual([401, PAGE]);
+  const response = await fetch(`${url}/topics`, { headers: { origin: PAGE } });
+  expect([response.status, response.headers.get('access-control-allow-origin')]).toEqual([401, PAGE]);
 });
 
 test('an allowed origin can open WebSockets, others cannot', async () => {
@@ -71,9 +71,9 @@ test('an allowed origin can open WebSockets, others cannot', async () => {
 
 test.each([{}, ALLOWED])('other origins are refused with the name of the config: %j', async (settings) => {
   const http = await startHttp(settings);
-  const answer = await preflight(http, 'http://evil.example');
-  expect([answer.status, answer.headers.get('access-control-allow-origin')]).toEqual([403, null]);
-  expect(((await answer.json()) as { detail: string }).detail).toContain('access.control.allow.origin');
+  const response = await preflight(http, 'http://evil.example');
+  expect([response.status, response.headers.get('access-control-allow-origin')]).toEqual([403, null]);
+  expect(((await response.json()) as { detail: string }).detail).toContain('access.control.allow.origin');
   const read = await fetch(`${http.url}/topics`, { headers: { origin: 'http://evil.example' } });
   expect(read.headers.get('access-control-allow-origin')).toBeNull();
 });

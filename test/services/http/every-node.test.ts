@@ -23,8 +23,8 @@ test('every broker of a cluster serves all topics over HTTP', { tags: 'long' }, 
     const get = async (path: string) => Object(await (await fetch(`${httpUrl}${path}`)).json());
     const post = async (path: string, body: object) => {
       const headers = { 'content-type': 'application/json' };
-      const answer = await fetch(`${httpUrl}${path}`, { method: 'POST', headers, body: JSON.stringify(body) });
-      expect(`${answer.status} ${answer.ok ? '' : await answer.text()}`).toBe('200 ');
+      const response = await fetch(`${httpUrl}${path}`, { method: 'POST', headers, body: JSON.stringify(body) });
+      expect(`${response.status} ${response.ok ? '' : await response.text()}`).toBe('200 ');
     };
     const records = [0, 1, 2].map((partition) => ({ topic: 'orders', partition, value: `${nodeId}-${partition}` }));
     await post('/produce', { topic: 'orders', records: records.map(({ topic: _, ...record }) => record) });
@@ -79,8 +79,8 @@ test('a topic can be looked at while one of its partitions has no leader', { tag
   await fetch(`${httpUrl}/topics`, { method: 'POST', headers, body: JSON.stringify(topic) });
   await cluster.kill(3);
   const describe = async () => {
-    const answer = await fetch(`${httpUrl}/topics/thin`);
-    const { partitions = [] } = Object(await answer.json());
+    const response = await fetch(`${httpUrl}/topics/thin`);
+    const { partitions = [] } = Object(await response.json());
     return partitions.map(({ leader, latest }: { leader: number; latest: number | null }) => [leader, latest]);
   };
   await expect.poll(describe).toContainEqual([-1, null]);

@@ -106,9 +106,9 @@ test('a record of an aborted transaction is never too large for a reader of comm
   const transactionalId = 'x';
   await client.request(api.findCoordinator, 3, { key: transactionalId, keyType: 1 });
   const init = async () => {
-    const answer = await client.request(api.initProducerId, 4, { transactionalId, transactionTimeoutMs: 60_000 });
-    expect(answer.errorCode).toBe(0);
-    return answer;
+    const response = await client.request(api.initProducerId, 4, { transactionalId, transactionTimeoutMs: 60_000 });
+    expect(response.errorCode).toBe(0);
+    return response;
   };
   const { producerId, producerEpoch } = await eventually(init);
   const records = buildBatch([record('', 10_001)], {

@@ -1,6 +1,6 @@
 /** A mistake in a request is answered with the name of what is wrong, and with what to write instead. */
 import { expect, test } from 'vitest';
-import { type Answer, sharedHttp, type TestHttp } from './support.ts';
+import { type HandlerResponse, sharedHttp, type TestHttp } from './support.ts';
 import { Client } from './websocket-client.ts';
 
 const startHttp = sharedHttp();
@@ -36,8 +36,8 @@ test.each([
   ['/consume?topic=t&format=xml', undefined, 'format is one of text, json, base64, not "xml"'],
 ])('%s %j: %s', async (path, body, detail) => {
   const { call } = await startHttp();
-  const answer = await call(body === undefined ? 'GET' : 'POST', path, body);
-  expect(answer.body).toMatchObject({ status: 400, error: 'INVALID_REQUEST', detail });
+  const response = await call(body === undefined ? 'GET' : 'POST', path, body);
+  expect(response.body).toMatchObject({ status: 400, error: 'INVALID_REQUEST', detail });
 });
 
 test.each([
@@ -84,9 +84,9 @@ test.each([
 });
 
 /** As curl sends it: without the headers of a browser. */
-async function post({ url }: TestHttp, path: string, type: string, body: string, more = {}): Promise<Answer> {
-  const answer = await fetch(`${url}${path}`, { method: 'POST', headers: { 'content-type': type, ...more }, body });
-  return { status: answer.status, headers: answer.headers, body: await answer.json() };
+async function post({ url }: TestHttp, path: string, type: string, body: string, more = {}): Promise<HandlerResponse> {
+  const response = await fetch(`${url}${path}`, { method: 'POST', headers: { 'content-type': type, ...more }, body });
+  return { status: response.status, headers: response.headers, body: await response.json() };
 }
 
 const FORM = 'application/x-www-form-urlencoded';
@@ -119,17 +119,17 @@ test.each([
   ['text/plain', '{"topic":"t"}', 415, 'the body is not sent as JSON'],
 ])('%s %s is answered with the line of curl to write', async (type, body, status, why) => {
   const http = await startHttp();
-  const answer = await post(http, '/produce', type, body);
+  const response = await post(http, '/produce', type, body);
   const line = `curl 127.0.0.1:${http.httpPort}/produce --json '{"topic":"greetings","key":"en","value":"Hello"}'`;
-  expect(answer.body).toMatchObject({ status, detail: `${why}; write: ${line}` });
+  expect(response.body).toMatchObject({ status, detail: `${why}; write: ${line}` });
 });
 
 test.each([{ origin: 'http://evil.example' }, { origin: 'null' }, { 'sec-fetch-site': 'cross-site' }])(
   'a form of another page cannot produce: %j',
   async (headers) => {
     const http = await startHttp();
-    const answer = await post(http, '/produce', FORM, '{"topic":"t","value":"v"}', headers);
-    expect(answer).toMatchObject({ status: 403, body: { error: 'CLUSTER_AUTHORIZATION_FAILED' } });
+    const response = await post(http, '/produce', FORM, '{"topic":"t","value":"v"}', headers);
+    expect(response).toMatchObject({ status: 403, body: { error: 'CLUSTER_AUTHORIZATION_FAILED' } });
     expect((await http.call('GET', '/topics')).body.topics).toEqual([]);
   },
 );
@@ -137,6 +137,6 @@ test.each([{ origin: 'http://evil.example' }, { origin: 'null' }, { 'sec-fetch-s
 test('the REST Proxy answers forms as Confluent does', async () => {
   const http = await startHttp();
   const [{ cluster_id: cluster }] = (await http.call('GET', '/v3/clusters')).body.data;
-  const answer = await post(http, `/v3/clusters/${cluster}/topics`, FORM, '{"topic_name":"t"}');
-  expect(answer).toMatchObject({ status: 415, body: { error_code: 415 } });
+  const response = await post(http, `/v3/clusters/${cluster}/topics`, FORM, '{"topic_name":"t"}');
+  expect(response).toMatchObject({ status: 415, body: { error_code: 415 } });
 });

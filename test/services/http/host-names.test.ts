@@ -16,8 +16,8 @@ function statusFor(
   path = '/topics',
 ): Promise<number> {
   return new Promise((resolve, reject) => {
-    const asked = request({ host: '127.0.0.1', port: httpPort, path, headers: { host, ...headers } }, (answer) => {
-      answer.resume().on('end', () => resolve(answer.statusCode!));
+    const asked = request({ host: '127.0.0.1', port: httpPort, path, headers: { host, ...headers } }, (response) => {
+      response.resume().on('end', () => resolve(response.statusCode!));
     });
     asked.on('error', reject).end();
   });

@@ -183,11 +183,11 @@ describe('failures are problems with the name of Kafka’s error', () => {
     ['DELETE', '/produce', undefined, 405, 'INVALID_REQUEST'],
   ])('%s %s %j is %i %s', async (method, path, body, status, error) => {
     const { call } = await shared();
-    const answer = await call(method, path, body);
-    expect(answer.body).toMatchObject({ status, error, type: `urn:kafka:error:${error}` });
-    expect(answer.status).toBe(status);
-    expect(answer.headers.get('content-type')).toMatch(/^application\/problem\+json/);
-    expect(answer.body.detail.length).toBeGreaterThan(5);
+    const response = await call(method, path, body);
+    expect(response.body).toMatchObject({ status, error, type: `urn:kafka:error:${error}` });
+    expect(response.status).toBe(status);
+    expect(response.headers.get('content-type')).toMatch(/^application\/problem\+json/);
+    expect(response.body.detail.length).toBeGreaterThan(5);
   });
 
   async function shared() {
@@ -253,9 +253,9 @@ describe('limits', () => {
     hold.abort();
     await expect(waiting).rejects.toThrow();
     // The share of a client that went away is free again.
-    let answer = await call('GET', '/topics');
-    while (answer.status === 503) answer = await call('GET', '/topics');
-    expect(answer.status).toBe(200);
+    let response = await call('GET', '/topics');
+    while (response.status === 503) response = await call('GET', '/topics');
+    expect(response.status).toBe(200);
   });
 
   test('http.produce.max.records and http.consume.max.wait.ms are part of what is validated', async () => {
@@ -381,11 +381,11 @@ test('https:// is served with the broker’s certificate, WebSockets and streams
   });
   const { port, scheme } = http.listeners[0]!;
   expect(scheme).toBe('https');
-  const answer = await new Promise<IncomingMessage>((resolve, reject) => {
+  const response = await new Promise<IncomingMessage>((resolve, reject) => {
     get({ host: '127.0.0.1', port, path: '/ready', ca: cert, servername: 'localhost' }, resolve).on('error', reject);
   });
-  expect(answer.statusCode).toBe(200);
-  answer.resume();
+  expect(response.statusCode).toBe(200);
+  response.resume();
   const page = { origin: `https://127.0.0.1:${port}`, ca: cert, servername: 'localhost' };
   const socket = new WebSocket(`wss://127.0.0.1:${port}/topics/t/produce/ws`, page);
   onTestFinished(() => socket.terminate());

@@ -20,57 +20,57 @@ const isProduce = (api: Parameters<LocalClient['request']>[0]) =>
 function leaveUnacknowledged(client: LocalClient, errors: ReadonlyMap<string, keyof typeof ErrorCode>): void {
   const request = client.request.bind(client);
   client.request = async (api, ...rest) => {
-    const answer = await request(api, ...rest);
-    if (!isProduce(api)) return answer;
-    for (const { name, partitionResponses } of (answer as unknown as Decoded<typeof produceResponse>).responses) {
+    const response = await request(api, ...rest);
+    if (!isProduce(api)) return response;
+    for (const { name, partitionResponses } of (response as unknown as Decoded<typeof produceResponse>).responses) {
       for (const each of partitionResponses) {
         const error = errors.get(`${name}-${each.index}`);
         if (error !== undefined) Object.assign(each, { errorCode: ErrorCode[error] });
       }
     }
-    return answer;
+    return response;
   };
 }
 
-const answer = (text: string) => async () => ({ answer: { status: 200, text } });
+const response = (text: string) => async () => ({ response: { status: 200, text } });
 
 describe('idempotence keys', () => {
   test('are forgotten when their time is over', async () => {
     const clock = new SimulatedClock();
     const kept = new Idempotence({ maxBytes: 100_000, keepMs: 1000 }, clock);
-    await kept.once('k', {}, answer('first'));
+    await kept.once('k', {}, response('first'));
     await clock.advance(999);
-    expect((await kept.once('k', {}, answer('second'))).text).toBe('first');
+    expect((await kept.once('k', {}, response('second'))).text).toBe('first');
     await clock.advance(1);
-    expect((await kept.once('k', {}, answer('third'))).text).toBe('third');
+    expect((await kept.once('k', {}, response('third'))).text).toBe('third');
   });
 
   test('are limited in memory: the oldest are removed', async () => {
     const kept = new Idempotence({ maxBytes: 100_000, keepMs: 1000 }, new SimulatedClock());
     for (let i = 0; i < 1000; i++) {
-      await kept.once(`k${i}`, {}, answer('x'.repeat(1000)));
+      await kept.once(`k${i}`, {}, response('x'.repeat(1000)));
       expect(kept.bytes).toBeLessThanOrEqual(100_000);
     }
-    expect((await kept.once('k999', {}, answer('again'))).isRepeat).toBe(true);
-    expect((await kept.once('k0', {}, answer('again'))).isRepeat).toBe(false);
+    expect((await kept.once('k999', {}, response('again'))).isRepeat).toBe(true);
+    expect((await kept.once('k0', {}, response('again'))).isRepeat).toBe(false);
   });
 
   test('of one client are not evicted by those of another', async () => {
     const kept = new Idempotence({ maxBytes: 100_000, keepMs: 1000 }, new SimulatedClock());
-    await kept.once('mine', {}, answer('first'), 'User:alice');
-    for (let i = 0; i < 1000; i++) await kept.once(`k${i}`, {}, answer('x'.repeat(1000)), 'User:mallory');
-    expect((await kept.once('mine', {}, answer('second'), 'User:alice')).text).toBe('first');
+    await kept.once('mine', {}, response('first'), 'User:alice');
+    for (let i = 0; i < 1000; i++) await kept.once(`k${i}`, {}, response('x'.repeat(1000)), 'User:mallory');
+    expect((await kept.once('mine', {}, response('second'), 'User:alice')).text).toBe('first');
   });
 
   test('of requests under way are kept, whatever their number; those of failed ones are not', async () => {
     const kept = new Idempotence({ maxBytes: 0, keepMs: 1000 }, new SimulatedClock());
-    let resolve!: (outcome: { answer: { status: number; text: string } }) => void;
-    const promise = new Promise<{ answer: { status: number; text: string } }>((fulfil) => {
+    let resolve!: (outcome: { response: { status: number; text: string } }) => void;
+    const promise = new Promise<{ response: { status: number; text: string } }>((fulfil) => {
       resolve = fulfil;
     });
     const first = kept.once('k', {}, () => promise);
-    const second = kept.once('k', {}, answer('another'));
-    resolve({ answer: { status: 207, text: 'one' } });
+    const second = kept.once('k', {}, response('another'));
+    resolve({ response: { status: 207, text: 'one' } });
     expect(await first).toEqual({ status: 207, text: 'one', isRepeat: false });
     expect(await second).toEqual({ status: 207, text: 'one', isRepeat: true });
     expect(kept.bytes).toBe(0);
@@ -101,9 +101,9 @@ describe('Idempotency-Key', () => {
     // At once, and later.
     const [first, second] = await Promise.all([produceWith(http.url, 'k1', body), produceWith(http.url, 'k1', body)]);
     const third = await produceWith(http.url, 'k1', body);
-    const answers = await Promise.all([first!, second!, third].map((each) => each.json()));
-    expect(answers[1]).toEqual(answers[0]);
-    expect(answers[2]).toEqual(answers[0]);
+    const responses = await Promise.all([first!, second!, third].map((each) => each.json()));
+    expect(responses[1]).toEqual(responses[0]);
+    expect(responses[2]).toEqual(responses[0]);
     expect(third.status).toBe(200);
     expect(third.headers.get('idempotency-replayed')).toBe('true');
     expect(third.headers.get('content-type')).toMatch(/^application\/json/);
@@ -182,9 +182,9 @@ describe('Idempotency-Key', () => {
     const onClient = (client: LocalClient): void => {
       const request = client.request.bind(client);
       client.request = async (api, ...rest) => {
-        const answer = await request(api, ...rest);
+        const response = await request(api, ...rest);
         if (isProduce(api) && ++produces === 2) throw new KafkaError('NETWORK_EXCEPTION', 'closed');
-        return answer;
+        return response;
       };
     };
     const http = await startHttp({}, { onClient });

@@ -109,10 +109,10 @@ test.each([
   await ask(http, '/consumers/g', ALICE, { name: 'c' });
   const path = '/consumers/g/instances/c/records';
   const get = request({ host: '127.0.0.1', port: http.httpPort, path, headers: { authorization: ALICE, ...headers } });
-  const [answer] = (await once(get.end(), 'response')) as [IncomingMessage];
-  answer.resume();
+  const [response] = (await once(get.end(), 'response')) as [IncomingMessage];
+  response.resume();
   // 409: it has not subscribed.
-  expect(answer.statusCode).toBe(status);
+  expect(response.statusCode).toBe(status);
 });
 
 describe('the deletion of a user ends', () => {
@@ -151,8 +151,8 @@ describe('the deletion of a user ends', () => {
     onTestFinished(() => void stream.destroy());
     const record = '{"value":{"type":"STRING","data":"x"}}';
     stream.write(record);
-    const [answer] = (await once(stream, 'response')) as [IncomingMessage];
-    const next = async () => JSON.parse(String((await once(answer, 'data'))[0])).error_code;
+    const [response] = (await once(stream, 'response')) as [IncomingMessage];
+    const next = async () => JSON.parse(String((await once(response, 'data'))[0])).error_code;
     expect(await next()).toBe(200);
     await alterScramUser(http, 'carol', 'two');
     stream.write(record);

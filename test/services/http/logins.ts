@@ -46,7 +46,7 @@ export async function ask(
   body?: object,
   more: object = {},
 ) {
-  const answer = await fetch(`${url}${path}`, {
+  const response = await fetch(`${url}${path}`, {
     method: body === undefined ? 'GET' : 'POST',
     headers: {
       ...(authorization === undefined ? {} : { authorization }),
@@ -55,8 +55,8 @@ export async function ask(
     },
     ...(body === undefined ? {} : { body: JSON.stringify(body) }),
   });
-  const text = await answer.text();
-  return { status: answer.status, headers: answer.headers, body: text.startsWith('{') ? JSON.parse(text) : text };
+  const text = await response.text();
+  return { status: response.status, headers: response.headers, body: text.startsWith('{') ? JSON.parse(text) : text };
 }
 
 export async function alterScramUser(http: TestHttp, name: string, password: string | null): Promise<void> {

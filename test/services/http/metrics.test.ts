@@ -161,12 +161,12 @@ async function commit(
     keyType: 0,
     coordinatorKeys: [groupId],
   });
-  const answer = await client.request([offsetCommitRequest, offsetCommitResponse], 8, {
+  const response = await client.request([offsetCommitRequest, offsetCommitResponse], 8, {
     groupId,
     generationIdOrMemberEpoch: -1,
     memberId: '',
     topics: [{ name: topic, partitions: [{ partitionIndex: 0, committedOffset, committedLeaderEpoch: -1 }] }],
   });
-  expect(answer.topics[0]!.partitions[0]!.errorCode).toBe(0);
+  expect(response.topics[0]!.partitions[0]!.errorCode).toBe(0);
   await client.close();
 }

@@ -50,8 +50,8 @@ describe('JSON that is nested 20,000 deep, read as JSON, comes as its text, and 
     const { url, call } = await withDeepRecord();
     const ask = async (method: string, path: string, body?: object) => {
       const headers = { accept: JSON_V2, 'content-type': 'application/vnd.kafka.v2+json' };
-      const answer = await fetch(`${url}${path}`, { method, headers, ...(body && { body: JSON.stringify(body) }) });
-      const text = await answer.text();
+      const response = await fetch(`${url}${path}`, { method, headers, ...(body && { body: JSON.stringify(body) }) });
+      const text = await response.text();
       return text === '' ? undefined : JSON.parse(text);
     };
     const settings = { name: 'i', format: 'json', 'auto.offset.reset': 'earliest' };
@@ -82,10 +82,10 @@ describe('a value as JSON', () => {
 
 test('a request with an idempotency key that is nested too deep is refused', async () => {
   const { url } = await startHttp();
-  const answer = await fetch(`${url}/produce`, {
+  const response = await fetch(`${url}/produce`, {
     method: 'POST',
     headers: { 'content-type': 'application/json', 'idempotency-key': 'k' },
     body: `{"topic":"t","value":{"json":${DEEP}}}`,
   });
-  expect(await answer.json()).toMatchObject({ status: 400, error: 'INVALID_REQUEST' });
+  expect(await response.json()).toMatchObject({ status: 400, error: 'INVALID_REQUEST' });
 });

@@ -13,8 +13,8 @@ async function started(brokers: number) {
     // Each request has a connection of its own, which closes with the answer.
     const headers = { 'content-type': 'application/json', connection: 'close' };
     const url = `${cluster.brokers[id - 1]!.httpUrl}${path}`;
-    const answer = await fetch(url, { method, headers, body: JSON.stringify(body) ?? null });
-    return { status: answer.status, ...JSON.parse((await answer.text()) || '{}') };
+    const response = await fetch(url, { method, headers, body: JSON.stringify(body) ?? null });
+    return { status: response.status, ...JSON.parse((await response.text()) || '{}') };
   };
   const call = through(1);
   const shows = (path: string, wanted: object) => expect.poll(() => call('GET', path)).toMatchObject(wanted);

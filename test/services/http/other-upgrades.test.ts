@@ -15,7 +15,7 @@ async function open({ httpPort }: TestHttp): Promise<Socket> {
 }
 
 /** The status and the JSON of one answer that names its length. */
-async function answer(socket: Socket): Promise<{ status: number; body: unknown }> {
+async function response(socket: Socket): Promise<{ status: number; body: unknown }> {
   let text = '';
   for (;;) {
     const end = text.indexOf('\r\n\r\n');
@@ -41,11 +41,11 @@ describe('a request that asks for HTTP/2 as well is answered in HTTP/1.1', () =>
     // The rest comes when the head has long been read.
     expect(await metric(http, 'samsa_http_connections')).toBeGreaterThan(0);
     socket.write(body.slice(100));
-    expect(await answer(socket)).toMatchObject({ status: 200, body: { offsets: [{ offset: 0 }] } });
+    expect(await response(socket)).toMatchObject({ status: 200, body: { offsets: [{ offset: 0 }] } });
     socket.write(`GET /consume?topic=t HTTP/1.1\r\nHost: localhost\r\n${H2C}\r\n`);
-    expect(await answer(socket)).toMatchObject({ status: 200, body: { messages: [{ value: 'é'.repeat(50_000) }] } });
+    expect(await response(socket)).toMatchObject({ status: 200, body: { messages: [{ value: 'é'.repeat(50_000) }] } });
     socket.write('GET /health HTTP/1.1\r\nHost: localhost\r\n\r\n');
-    expect(await answer(socket)).toEqual({ status: 200, body: { status: 'ok' } });
+    expect(await response(socket)).toEqual({ status: 200, body: { status: 'ok' } });
   });
 
   test('and its connection is counted once', async () => {
@@ -53,7 +53,7 @@ describe('a request that asks for HTTP/2 as well is answered in HTTP/1.1', () =>
     const before = await metric(http, 'samsa_http_connections');
     const socket = await open(http);
     socket.write(`GET /health HTTP/1.1\r\nHost: localhost\r\n${H2C}\r\n`);
-    await answer(socket);
+    await response(socket);
     expect(await metric(http, 'samsa_http_connections')).toBe(before + 1);
   });
 });

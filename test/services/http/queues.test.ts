@@ -132,7 +132,8 @@ describe('receive, acknowledge, extend', () => {
   });
 
   test('mistakes are named', async () => {
-    const told = async (answer: ReturnType<typeof post>) => `${(await answer).status} ${(await answer).body.detail}`;
+    const told = async (response: ReturnType<typeof post>) =>
+      `${(await response).status} ${(await response).body.detail}`;
     expect(await told(callOn(broker.httpUrl, 'POST', '/queues/mail/receive'))).toBe(
       "404 there is no topic mail: create it, or name the queue's topics with ?topic=",
     );

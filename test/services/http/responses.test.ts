@@ -48,10 +48,10 @@ test('answers have the fields of their schemas', async () => {
   member.send({ type: 'permit', count: 1 });
   await member.until(({ type }) => type === 'message');
   for (const [method, path, schema, body] of ANSWERS) {
-    const answer = await call(method, path, body);
-    expect(answer.status, path).toBeLessThan(300);
+    const response = await call(method, path, body);
+    expect(response.status, path).toBeLessThan(300);
     const isValid = ajv.compile(closed(schema) as object);
-    isValid(answer.body);
+    isValid(response.body);
     expect(isValid.errors, path).toBeNull();
   }
 });

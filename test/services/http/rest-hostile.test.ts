@@ -33,8 +33,8 @@ describe('REST Proxy: hostile requests', () => {
     const http = await startHttp();
     await http.call('POST', '/topics', { name: 't' });
     await send(http.url, 'POST', '/consumers/g', V2, '{"name":"i"}');
-    const answer = await send(http.url, method, path, type, body);
-    expect(answer).toMatchObject({ status, body: { error_code: expect.any(Number) } });
+    const response = await send(http.url, method, path, type, body);
+    expect(response).toMatchObject({ status, body: { error_code: expect.any(Number) } });
   });
 
   test.each([
@@ -60,8 +60,8 @@ describe('REST Proxy: hostile requests', () => {
     const http = await startHttp();
     await http.call('POST', '/topics', { name: 't' });
     const cluster = (await http.call('GET', '/v3/clusters')).body.data[0].cluster_id;
-    const answer = await send(http.url, method, `/v3/clusters/${cluster}${path}`, 'application/json', body);
-    expect(answer.status).toBe(status);
+    const response = await send(http.url, method, `/v3/clusters/${cluster}${path}`, 'application/json', body);
+    expect(response.status).toBe(status);
   });
 
   test.each(['text/plain', ''])('a page of another origin cannot stream records: type %j', async (type) => {

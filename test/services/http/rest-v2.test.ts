@@ -36,12 +36,12 @@ function rest(
       ...(body === undefined ? {} : { 'content-type': type, 'content-length': Buffer.byteLength(text) }),
     };
     const request = httpRequest({ host: '127.0.0.1', port: httpPort, method, path, headers }, async (response) => {
-      let answer = '';
-      for await (const chunk of response) answer += chunk;
+      let result = '';
+      for await (const chunk of response) result += chunk;
       resolve({
         status: response.statusCode!,
         type: response.headers['content-type'],
-        body: answer === '' ? undefined : JSON.parse(answer),
+        body: result === '' ? undefined : JSON.parse(result),
       });
     });
     request.on('error', reject);
@@ -145,9 +145,9 @@ describe('REST Proxy v2: consumers', () => {
     return new URL(base).pathname;
   }
   const records = async (http: TestHttp, path: string, accept = JSON_V2, timeoutMs = LONGEST_WAIT_MS) => {
-    const answer = await rest(http, 'GET', `${path}/records?timeout=${timeoutMs}`, { accept });
-    expect(answer).toMatchObject({ status: 200, type: expect.stringContaining(accept) });
-    return answer.body;
+    const response = await rest(http, 'GET', `${path}/records?timeout=${timeoutMs}`, { accept });
+    expect(response).toMatchObject({ status: 200, type: expect.stringContaining(accept) });
+    return response.body;
   };
 
   test('subscribes, reads, commits and is deleted; the next one of the group goes on', async () => {
@@ -235,8 +235,8 @@ describe('REST Proxy v2: consumers', () => {
     const read: number[] = [];
     // The second one joins while the first one reads: what was not committed before is read again by nobody else.
     while (read.length < values.length) {
-      const answers = await Promise.all(paths.map((path) => records(http, path, JSON_V2, 2000)));
-      read.push(...answers.flat().map(({ value }) => value));
+      const responses = await Promise.all(paths.map((path) => records(http, path, JSON_V2, 2000)));
+      read.push(...responses.flat().map(({ value }) => value));
     }
     expect([...new Set(read)].sort((a, b) => a - b)).toEqual(values);
     for (const path of paths) await rest(http, 'DELETE', path);
@@ -268,8 +268,8 @@ describe('REST Proxy v2: consumers', () => {
     [{ 'auto.offset.reset': 'middle' }, 422, 42_204],
   ])('%j makes no consumer', async (settings, status, code) => {
     const http = await startHttp();
-    const answer = await rest(http, 'POST', '/consumers/g', { body: settings });
-    expect(answer).toMatchObject({ status, body: { error_code: code } });
+    const response = await rest(http, 'POST', '/consumers/g', { body: settings });
+    expect(response).toMatchObject({ status, body: { error_code: code } });
   });
 });
 

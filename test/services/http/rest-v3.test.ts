@@ -234,18 +234,18 @@ describe('REST Proxy v3: producing', () => {
       onTestFinished(() => void stream.destroy());
       // One record, and a part of the next.
       stream.write(record + record.slice(0, 2000));
-      const [answer] = (await once(stream, 'response')) as [IncomingMessage];
-      const [report] = await once(answer, 'data');
+      const [response] = (await once(stream, 'response')) as [IncomingMessage];
+      const [report] = await once(response, 'data');
       expect(JSON.parse(String(report)).error_code).toBe(200);
-      return { stream, answer };
+      return { stream, response };
     };
     const streams = [];
     for (let opened = 0; opened < 5; opened++) streams.push(await open());
     expect(await metric(http, 'samsa_http_in_flight_bytes')).toBeLessThan(15_000);
     expect((await http.call('POST', '/produce', { topic: 't', value: 'x' })).status).toBe(200);
-    for (const { stream, answer } of streams) {
+    for (const { stream, response } of streams) {
       stream.end(record.slice(2000));
-      expect(JSON.parse(String((await once(answer, 'data'))[0])).error_code).toBe(200);
+      expect(JSON.parse(String((await once(response, 'data'))[0])).error_code).toBe(200);
     }
     await eventually(async () => expect(await metric(http, 'samsa_http_in_flight_bytes')).toBe(0));
   });
@@ -274,8 +274,8 @@ describe('REST Proxy v3: producing', () => {
     ['Batch entry IDs are not distinct.', [{ id: 'a' }, { id: 'a' }]],
   ])('a batch is refused: %s', async (message, entries) => {
     const http = await startHttp();
-    const answer = await http.call('POST', `${await clusterOf(http)}/topics/t/records:batch`, { entries });
-    expect(answer).toMatchObject({ status: 422, body: { error_code: 42_208, message } });
+    const response = await http.call('POST', `${await clusterOf(http)}/topics/t/records:batch`, { entries });
+    expect(response).toMatchObject({ status: 422, body: { error_code: 42_208, message } });
   });
 
   test('a batch tells successes from failures', async () => {

@@ -129,15 +129,15 @@ describe('server-sent events', () => {
     held.on('error', () => {});
     await eventually(async () => expect((await call('GET', '/topics')).status).toBe(503));
     expect((await call('GET', '/topics/t/stream')).status).toBe(503);
-    const answers = await Promise.all(
+    const responses = await Promise.all(
       [1, 2].map(async () => {
-        const answer = await fetch(`${url}/topics/t/stream`, { headers: { accept: 'text/event-stream' } });
-        expect(answer.status).toBe(200);
-        expect(answer.headers.get('content-type')).toMatch(/^text\/event-stream/);
-        return answer.text();
+        const response = await fetch(`${url}/topics/t/stream`, { headers: { accept: 'text/event-stream' } });
+        expect(response.status).toBe(200);
+        expect(response.headers.get('content-type')).toMatch(/^text\/event-stream/);
+        return response.text();
       }),
     );
-    const retriesMs = answers.map((text) => Number(/^retry: (\d+)\n/.exec(text)?.[1]));
+    const retriesMs = responses.map((text) => Number(/^retry: (\d+)\n/.exec(text)?.[1]));
     for (const ms of retriesMs) expect(ms).toBeGreaterThanOrEqual(1000);
     expect(retriesMs[0]).not.toBe(retriesMs[1]);
     held.destroy();

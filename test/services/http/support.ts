@@ -16,10 +16,10 @@ export interface TestHttp extends TestBroker {
   readonly url: string;
   readonly httpPort: number;
   /** JSON in, JSON out. */
-  call(method: string, path: string, body?: unknown): Promise<Answer>;
+  call(method: string, path: string, body?: unknown): Promise<HandlerResponse>;
 }
 
-export interface Answer {
+export interface HandlerResponse {
   readonly status: number;
   readonly headers: Headers;
   // biome-ignore lint/suspicious/noExplicitAny: what a test expects of it is what it is held against
@@ -144,7 +144,7 @@ function watch(client: LocalClient, onFetched: (bytes: number) => void): void {
   };
 }
 
-export async function callOn(url: string, method: string, path: string, body?: unknown): Promise<Answer> {
+export async function callOn(url: string, method: string, path: string, body?: unknown): Promise<HandlerResponse> {
   const response = await fetch(`${url}${path}`, {
     method,
     ...(body === undefined

@@ -75,14 +75,14 @@ function consumerOf(socket: OpenSocket, reads: ConsumedMessage[][], wire = jsonW
 /** Serves these reads to a client that answers each message with that frame, until one cannot be said. */
 async function serveUntilUnspeakable(
   reads: ConsumedMessage[][],
-  answer: 'ack' | 'nack',
+  response: 'ack' | 'nack',
   isUnspeakable: (delivery: Delivery) => boolean,
 ) {
   const socket = new OpenSocket();
   socket.onSent = (frame) => {
     const { type, id } = JSON.parse(frame);
     if (type !== 'message') return;
-    queueMicrotask(() => socket.emit('message', Buffer.from(JSON.stringify({ type: answer, id })), false));
+    queueMicrotask(() => socket.emit('message', Buffer.from(JSON.stringify({ type: response, id })), false));
   };
   const wire = jsonWire();
   const consumer = consumerOf(socket, reads, {

@@ -218,10 +218,10 @@ describe('a consumer of a group', { tags: 'long' }, () => {
     const onClient = (client: LocalClient): void => {
       atRequest(offsetCommitRequest, async (send) => gate.then(send))(client);
       atRequest(heartbeatRequest, async (send) => {
-        const answer = (await send()) as { errorCode: number };
+        const response = (await send()) as { errorCode: number };
         // The member hears of the rebalance; whoever does not wait for the commits is told meanwhile.
-        if (answer.errorCode === ErrorCode.REBALANCE_IN_PROGRESS) setTimeout(go, 300);
-        return answer;
+        if (response.errorCode === ErrorCode.REBALANCE_IN_PROGRESS) setTimeout(go, 300);
+        return response;
       })(client);
     };
     const http = await withMessages(1, 2, { onClient, protocol: 'classic' });

@@ -30,13 +30,13 @@ describe('a producer', () => {
     client.send({ id: 4, valeu: 'd' }, { id: 5, value: 'e' });
     client.socket.send('no json');
     client.socket.send(Buffer.from([1]));
-    const answers = await client.next(7);
-    expect(answers.map(({ id }) => id)).toEqual([1, 'two', 3, undefined, 5, undefined, undefined]);
-    expect(answers[0]).toMatchObject({ partition: 0, offset: 0 });
-    expect(answers[1].problem.error).toBe('INVALID_REQUEST');
-    expect(answers[2].problem?.error ?? answers[2].error).toBe('UNKNOWN_TOPIC_OR_PARTITION');
-    expect(answers[3].problem.error).toBe('INVALID_REQUEST');
-    expect(answers[4]).toMatchObject({ partition: 0, offset: 1 });
+    const responses = await client.next(7);
+    expect(responses.map(({ id }) => id)).toEqual([1, 'two', 3, undefined, 5, undefined, undefined]);
+    expect(responses[0]).toMatchObject({ partition: 0, offset: 0 });
+    expect(responses[1].problem.error).toBe('INVALID_REQUEST');
+    expect(responses[2].problem?.error ?? responses[2].error).toBe('UNKNOWN_TOPIC_OR_PARTITION');
+    expect(responses[3].problem.error).toBe('INVALID_REQUEST');
+    expect(responses[4]).toMatchObject({ partition: 0, offset: 1 });
     expect((await call('GET', '/consume?topic=t')).body.messages).toHaveLength(2);
   });
 
@@ -45,10 +45,10 @@ describe('a producer', () => {
     await call('POST', '/topics', { name: 't', partitions: 1 });
     const client = await Client.open(`${url}/topics/t/produce/ws`);
     for (let i = 0; i < 5000; i++) client.send({ id: i, value: `${i}` });
-    const answers = await client.next(5000);
-    expect(answers.map(({ id, offset }) => [id, offset])).toEqual(answers.map((_, i) => [i, i]));
+    const responses = await client.next(5000);
+    expect(responses.map(({ id, offset }) => [id, offset])).toEqual(responses.map((_, i) => [i, i]));
     const { messages } = (await call('GET', '/consume?topic=t&max=5000')).body;
-    expect(messages.map(({ value }: { value: string }) => Number(value))).toEqual(answers.map((_, i) => i));
+    expect(messages.map(({ value }: { value: string }) => Number(value))).toEqual(responses.map((_, i) => i));
   });
 
   test('of a missing topic gets an error for each record', async () => {

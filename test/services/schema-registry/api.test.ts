@@ -6,44 +6,44 @@ import { ALICE, allowAlice, BOB, startSasl, WITH_ACLS } from '../http/logins.ts'
 import { avro, jsonSchema, optional, proto, registryAt, sharedRegistry } from './support.ts';
 
 const { broker, ask } = await sharedRegistry();
-const answer = async (route: string, body?: unknown) => (await ask(route, body)).body;
-const code = async (route: string, body?: unknown) => (await answer(route, body)).error_code;
-const register = (subject: string, body: object) => answer(`POST /subjects/${subject}/versions`, body);
+const response = async (route: string, body?: unknown) => (await ask(route, body)).body;
+const code = async (route: string, body?: unknown) => (await response(route, body)).error_code;
+const register = (subject: string, body: object) => response(`POST /subjects/${subject}/versions`, body);
 
 const [V1, V2] = [avro(['id']), avro(['id', optional('note')])];
 
 describe('subjects', () => {
   test('a schema has one id in all subjects, and a version in each', async () => {
-    expect(await answer('GET /subjects')).toEqual([]);
+    expect(await response('GET /subjects')).toEqual([]);
     await expect(broker.getTopicMetadata('_schemas')).rejects.toMatchObject({ error: 'UNKNOWN_TOPIC_OR_PARTITION' });
     expect(await register('a', V1)).toMatchObject({ id: 1, version: 1 });
     expect(await register('a', V2)).toMatchObject({ id: 2, version: 2 });
     expect(await register('b%2Fc', V2)).toMatchObject({ id: 2, version: 1 });
     expect(await register('a', { schema: JSON.stringify(JSON.parse(V1.schema), null, 2) })).toMatchObject({ id: 1 });
-    expect(await answer('GET /subjects')).toEqual(['a', 'b/c']);
-    expect(await answer('GET /subjects?offset=1&limit=1')).toEqual(['b/c']);
-    expect(await answer('GET /subjects/a/versions')).toEqual([1, 2]);
-    expect(await answer('GET /subjects/a/versions/latest')).toMatchObject({ subject: 'a', version: 2, id: 2, ...V2 });
-    expect(await answer('GET /subjects/a/versions/1/schema')).toEqual(JSON.parse(V1.schema));
-    expect(await answer('POST /subjects/a', V1)).toMatchObject({ subject: 'a', version: 1, id: 1 });
-    expect(await answer('GET /schemas/ids/2')).toEqual({
+    expect(await response('GET /subjects')).toEqual(['a', 'b/c']);
+    expect(await response('GET /subjects?offset=1&limit=1')).toEqual(['b/c']);
+    expect(await response('GET /subjects/a/versions')).toEqual([1, 2]);
+    expect(await response('GET /subjects/a/versions/latest')).toMatchObject({ subject: 'a', version: 2, id: 2, ...V2 });
+    expect(await response('GET /subjects/a/versions/1/schema')).toEqual(JSON.parse(V1.schema));
+    expect(await response('POST /subjects/a', V1)).toMatchObject({ subject: 'a', version: 1, id: 1 });
+    expect(await response('GET /schemas/ids/2')).toEqual({
       ...V2,
       guid: expect.any(String),
       ts: expect.any(Number),
       deleted: false,
     });
-    expect(await answer('GET /schemas/ids/2/versions')).toEqual([
+    expect(await response('GET /schemas/ids/2/versions')).toEqual([
       { subject: 'a', version: 2 },
       { subject: 'b/c', version: 1 },
     ]);
-    expect(await answer('GET /schemas?latestOnly=true&subjectPrefix=a')).toMatchObject([{ version: 2 }]);
+    expect(await response('GET /schemas?latestOnly=true&subjectPrefix=a')).toMatchObject([{ version: 2 }]);
   });
 
   test('the GUID is the MD5 digest of the text', async () => {
     // printf '"string"' | md5sum
     const guid = '095d71cf-1255-6b9d-5e33-0ad575b3df5d';
     expect(await register('a', { schema: '{"type": "string"}' })).toMatchObject({ guid });
-    expect(await answer(`GET /schemas/guids/${guid}`)).toMatchObject({ schema: '"string"' });
+    expect(await response(`GET /schemas/guids/${guid}`)).toMatchObject({ schema: '"string"' });
   });
 
   test.each([
@@ -76,36 +76,36 @@ describe('subjects', () => {
     const [one, other] = [jsonSchema({ type: 'string', title: 'A' }), jsonSchema({ title: 'A', type: 'string' })];
     await register('a', one);
     expect(await code('POST /subjects/a', other)).toBe(40_403);
-    expect(await answer('POST /subjects/a?normalize=true', other)).toMatchObject({ id: 1 });
+    expect(await response('POST /subjects/a?normalize=true', other)).toMatchObject({ id: 1 });
   });
 
   test('metadata is part of a schema, and later versions inherit it', async () => {
     const metadata = { properties: { major: '1' } };
-    await answer('PUT /config/a', { compatibilityGroup: 'major' });
+    await response('PUT /config/a', { compatibilityGroup: 'major' });
     await register('a', { ...V1, metadata });
     expect(await register('a', V2)).toMatchObject({ id: 2, metadata });
     expect(await register('a', { ...avro(['other']), metadata: { properties: { major: '2' } } })).toMatchObject({
       id: 3,
     });
-    expect(await answer('GET /subjects/a/metadata?key=major&value=1')).toMatchObject({ version: 2 });
+    expect(await response('GET /subjects/a/metadata?key=major&value=1')).toMatchObject({ version: 2 });
   });
 });
 
 describe('deletions', () => {
   test('a soft deletion hides versions and keeps ids; a permanent one needs it first', async () => {
     for (const each of [V1, V2]) await register('a', each);
-    await answer('PUT /config/a', { compatibility: 'FULL' });
+    await response('PUT /config/a', { compatibility: 'FULL' });
     expect(await code('DELETE /subjects/a/versions/1?permanent=true')).toBe(40_407);
-    expect(await answer('DELETE /subjects/a/versions/latest')).toBe(2);
+    expect(await response('DELETE /subjects/a/versions/latest')).toBe(2);
     expect(await code('DELETE /subjects/a/versions/2')).toBe(40_406);
     expect(await code('DELETE /subjects/a?permanent=true')).toBe(40_405);
-    expect(await answer('DELETE /subjects/a')).toEqual([1]);
+    expect(await response('DELETE /subjects/a')).toEqual([1]);
     expect(await code('DELETE /subjects/a')).toBe(40_404);
-    expect([await answer('GET /subjects'), await answer('GET /subjects?deleted=true')]).toEqual([[], ['a']]);
-    expect(await answer('GET /schemas/ids/2')).toMatchObject(V2);
+    expect([await response('GET /subjects'), await response('GET /subjects?deleted=true')]).toEqual([[], ['a']]);
+    expect(await response('GET /schemas/ids/2')).toMatchObject(V2);
     expect(await register('a', V1)).toMatchObject({ id: 1, version: 3 });
-    await answer('DELETE /subjects/a');
-    expect(await answer('DELETE /subjects/a?permanent=true')).toEqual([2, 3]);
+    await response('DELETE /subjects/a');
+    expect(await response('DELETE /subjects/a?permanent=true')).toEqual([2, 3]);
     expect([await code('GET /schemas/ids/1'), await code('GET /config/a')]).toEqual([40_403, 40_408]);
     expect(await register('a', V1)).toMatchObject({ id: 3, version: 1 });
   });
@@ -130,11 +130,11 @@ describe('references', () => {
     expect(await code('POST /subjects/order/versions', { ...outer, references })).toBe(42_201);
     await register('item', inner);
     await register('order', { ...outer, references: [{ ...references[0], version: -1 }] });
-    expect(await answer('GET /schemas/ids/2')).toMatchObject({ ...outer, references });
-    expect(await answer('GET /subjects/item/versions/1/referencedby')).toEqual([2]);
+    expect(await response('GET /schemas/ids/2')).toMatchObject({ ...outer, references });
+    expect(await response('GET /subjects/item/versions/1/referencedby')).toEqual([2]);
     expect(await code('DELETE /subjects/item')).toBe(42_206);
-    await answer('DELETE /subjects/order');
-    expect(await answer('DELETE /subjects/item')).toEqual([1]);
+    await response('DELETE /subjects/order');
+    expect(await response('DELETE /subjects/item')).toEqual([1]);
     expect(await code('DELETE /subjects/item?permanent=true')).toBe(42_206);
   });
 
@@ -146,8 +146,8 @@ describe('references', () => {
       ...avro([{ name: 'item', type: 'Item' }]),
       references: [{ name: 'Item', subject: 'item', version: 1 }],
     });
-    expect(await answer('POST /subjects/order', whole)).toMatchObject({ id: 2 });
-    expect(await answer('GET /schemas/ids/2?format=resolved')).toMatchObject(whole);
+    expect(await response('POST /subjects/order', whole)).toMatchObject({ id: 2 });
+    expect(await response('GET /schemas/ids/2?format=resolved')).toMatchObject(whole);
   });
 });
 
@@ -170,64 +170,66 @@ describe('levels', () => {
     ['FULL_TRANSITIVE', false],
   ])('%s', async (compatibility, isAccepted) => {
     for (const each of versions) await register('a', each);
-    expect(await answer('PUT /config', { compatibility })).toEqual({ compatibility });
-    expect(await answer('POST /compatibility/subjects/a/versions', avro(['b']))).toEqual({ is_compatible: isAccepted });
+    expect(await response('PUT /config', { compatibility })).toEqual({ compatibility });
+    expect(await response('POST /compatibility/subjects/a/versions', avro(['b']))).toEqual({
+      is_compatible: isAccepted,
+    });
     expect((await ask('POST /subjects/a/versions', avro(['b']))).status).toBe(isAccepted ? 200 : 409);
   });
 
   test('a subject has its own level, and the reasons name the field', async () => {
     await register('a', V1);
-    const check = () => answer('POST /compatibility/subjects/a/versions/1?verbose=true', avro(['id', 'note']));
+    const check = () => response('POST /compatibility/subjects/a/versions/1?verbose=true', avro(['id', 'note']));
     expect((await check()).messages[0]).toMatch(/READER_FIELD_MISSING_DEFAULT_VALUE.*note of the new schema/);
-    await answer('PUT /config/a', { compatibility: 'forward' });
+    await response('PUT /config/a', { compatibility: 'forward' });
     expect(await check()).toEqual({ is_compatible: true, messages: [] });
-    expect(await answer('GET /config')).toEqual({ compatibilityLevel: 'BACKWARD' });
-    expect(await answer('DELETE /config/a')).toEqual({ compatibilityLevel: 'FORWARD' });
-    expect(await answer('GET /config/a?defaultToGlobal=true')).toEqual({ compatibilityLevel: 'BACKWARD' });
+    expect(await response('GET /config')).toEqual({ compatibilityLevel: 'BACKWARD' });
+    expect(await response('DELETE /config/a')).toEqual({ compatibilityLevel: 'FORWARD' });
+    expect(await response('GET /config/a?defaultToGlobal=true')).toEqual({ compatibilityLevel: 'BACKWARD' });
   });
 
   test('an alias stands for its subject', async () => {
     await register('a', V1);
-    await answer('PUT /config/b', { alias: 'a' });
-    expect(await answer('GET /subjects/b/versions/1')).toMatchObject({ subject: 'a' });
+    await response('PUT /config/b', { alias: 'a' });
+    expect(await response('GET /subjects/b/versions/1')).toMatchObject({ subject: 'a' });
   });
 });
 
 describe('modes and contexts', () => {
   test('READONLY refuses changes, but answers for known schemas', async () => {
     await register('a', V1);
-    expect(await answer('PUT /mode', { mode: 'READONLY' })).toEqual({ mode: 'READONLY' });
+    expect(await response('PUT /mode', { mode: 'READONLY' })).toEqual({ mode: 'READONLY' });
     expect(await register('a', V1)).toMatchObject({ id: 1 });
     expect([await code('POST /subjects/a/versions', V2), await code('DELETE /subjects/a')]).toEqual([42_205, 42_205]);
-    await answer('PUT /mode/a', { mode: 'READWRITE' });
+    await response('PUT /mode/a', { mode: 'READWRITE' });
     expect(await register('a', V2)).toMatchObject({ id: 2 });
   });
 
   test('IMPORT keeps ids and versions, and overwrites nothing', async () => {
-    await answer('PUT /mode', { mode: 'IMPORT' });
+    await response('PUT /mode', { mode: 'IMPORT' });
     expect(await register('a', { ...V1, id: 100, version: 5 })).toMatchObject({ id: 100, version: 5 });
     expect(await code('POST /subjects/b/versions', { ...V2, id: 100 })).toBe(42_205);
     expect(await code('POST /subjects/a/versions', { ...V2, id: 101, version: 5 })).toBe(42_205);
-    await answer('PUT /mode', { mode: 'READWRITE' });
+    await response('PUT /mode', { mode: 'READWRITE' });
     expect(await register('a', V2)).toMatchObject({ id: 101, version: 6 });
     expect(await code('PUT /mode', { mode: 'IMPORT' })).toBe(42_205);
   });
 
   test('a context has its own ids and settings', async () => {
     await register('a', V1);
-    expect(await answer('POST /contexts/.test/subjects/b/versions', V2)).toMatchObject({ id: 1 });
-    expect(await answer('GET /contexts')).toEqual(['.', '.test']);
-    expect(await answer('GET /subjects')).toEqual([':.test:b', 'a']);
-    expect(await answer('GET /contexts/.test/subjects')).toEqual([':.test:b']);
+    expect(await response('POST /contexts/.test/subjects/b/versions', V2)).toMatchObject({ id: 1 });
+    expect(await response('GET /contexts')).toEqual(['.', '.test']);
+    expect(await response('GET /subjects')).toEqual([':.test:b', 'a']);
+    expect(await response('GET /contexts/.test/subjects')).toEqual([':.test:b']);
     for (const path of [
       '/contexts/.test/schemas/ids/1',
       '/schemas/ids/1?subject=:.test:',
       '/schemas/ids/1?subject=b',
     ]) {
-      expect(await answer(`GET ${path}`)).toMatchObject(V2);
+      expect(await response(`GET ${path}`)).toMatchObject(V2);
     }
-    expect(await answer('GET /schemas/ids/1')).toMatchObject(V1);
-    await answer('PUT /config/:.test:', { compatibility: 'NONE' });
+    expect(await response('GET /schemas/ids/1')).toMatchObject(V1);
+    await response('PUT /config/:.test:', { compatibility: 'NONE' });
     expect(await register(':.test:b', avro(['other']))).toMatchObject({ id: 2 });
     expect(await code('POST /subjects/a/versions', avro(['other']))).toBe(40_901);
     expect(await code('DELETE /contexts/.test')).toBe(42_211);

@@ -183,8 +183,8 @@ describe('several brokers', () => {
     const via = async (offset: number, route: string, sent?: object) => {
       for (let tries = 0; tries < 50; tries++) {
         const all = asks();
-        const answer = await all[(turn + offset + tries) % all.length]!(route, sent).catch(() => undefined);
-        if (answer !== undefined && answer.status < 500) return answer.body;
+        const response = await all[(turn + offset + tries) % all.length]!(route, sent).catch(() => undefined);
+        if (response !== undefined && response.status < 500) return response.body;
       }
       throw new Error(`no broker answers ${route}`);
     };

@@ -1,14 +1,14 @@
 import { afterAll, beforeEach } from 'vitest';
 import { type EmbeddedBroker, startBroker } from '../../../src/index.ts';
-import type { Answer } from '../http/support.ts';
+import type { HandlerResponse } from '../http/support.ts';
 
-export type Ask = (route: string, body?: unknown) => Promise<Pick<Answer, 'status' | 'body'>>;
+export type Ask = (route: string, body?: unknown) => Promise<Pick<HandlerResponse, 'status' | 'body'>>;
 
 /** Sends requests such as `GET /subjects`, with the type of Confluent's clients. */
 export function registryAt(url: string, headers: Record<string, string> = {}): Ask {
   return async (route, body) => {
     const [method = '', path = ''] = route.split(' ');
-    const answer = await fetch(url + path, {
+    const response = await fetch(url + path, {
       method,
       headers: {
         'content-type': path === '/produce' ? 'application/json' : 'application/vnd.schemaregistry.v1+json',
@@ -16,8 +16,8 @@ export function registryAt(url: string, headers: Record<string, string> = {}): A
       },
       ...(body !== undefined && { body: JSON.stringify(body) }),
     });
-    const text = await answer.text();
-    return { status: answer.status, body: /^[[{\d]/.test(text) ? JSON.parse(text) : text };
+    const text = await response.text();
+    return { status: response.status, body: /^[[{\d]/.test(text) ? JSON.parse(text) : text };
   };
 }
 

@@ -59,19 +59,19 @@ export class Administrator {
   async #create(name: string): Promise<void> {
     this.topics.set(name, undefined);
     const topics = [{ name, numPartitions: 2, replicationFactor: this.#replicas }];
-    const answer = await (await this.#client.any()).send(api.createTopics, { topics, timeoutMs: TIMEOUT_MS });
-    if (answer.topics[0]!.errorCode === ErrorCode.NONE) this.topics.set(name, true);
+    const response = await (await this.#client.any()).send(api.createTopics, { topics, timeoutMs: TIMEOUT_MS });
+    if (response.topics[0]!.errorCode === ErrorCode.NONE) this.topics.set(name, true);
   }
 
   async #delete(): Promise<void> {
     const name = this.#world.pick([...this.topics].flatMap(([each, exists]) => (exists === true ? [each] : [])));
     if (name === undefined) return;
     this.topics.set(name, undefined);
-    const answer = await (await this.#client.any()).send(api.deleteTopics, {
+    const response = await (await this.#client.any()).send(api.deleteTopics, {
       topics: [{ name }],
       timeoutMs: TIMEOUT_MS,
     });
-    if (answer.responses[0]!.errorCode === ErrorCode.NONE) this.topics.set(name, false);
+    if (response.responses[0]!.errorCode === ErrorCode.NONE) this.topics.set(name, false);
   }
 
   /** Chooses two or three replicas in any order, of which the first is the preferred leader. */

@@ -14,8 +14,8 @@ import {
   LOST_MS,
   loginOf,
   ORDERS,
-  PATIENCE_MS,
   SECURED,
+  TIMEOUT_MS,
   threeNodes,
 } from './growing-cluster.ts';
 import { runBalancing } from './run-balancing.ts';
@@ -60,7 +60,7 @@ test('the next controller continues the moves, and cancels them when balancing i
   // An operator's rate stays as it is.
   await world.configure('leader.replication.throttled.rate', '2', 1);
   world.join(4);
-  await world.until('moves begin', () => world.isMoving, PATIENCE_MS);
+  await world.until('moves begin', () => world.isMoving, TIMEOUT_MS);
   const { controllerId } = world.image!;
   await world.stop(controllerId);
   world.start(world.machine(controllerId));
@@ -76,9 +76,9 @@ test('the next controller continues the moves, and cancels them when balancing i
 test('a broker that was down when its moves ended loses their rate when it is back', long, async () => {
   const world = await threeNodes(1, 4, { ...SLOW, 'samsa.auto.balance.lost.broker.ms': '-1' });
   world.join(4);
-  await world.until('moves begin', () => world.isMoving, PATIENCE_MS);
+  await world.until('moves begin', () => world.isMoving, TIMEOUT_MS);
   await world.stop(4);
-  await world.until('the moves are given up', () => !world.isMoving, PATIENCE_MS);
+  await world.until('the moves are given up', () => !world.isMoving, TIMEOUT_MS);
   await world.configure('samsa.balance.excluded.brokers', '4');
   await world.run(2 * INTERVAL_MS);
   expect(world.leftovers.map((each) => each.slice(0, 3))).toEqual(['4:4', '4:4']);
@@ -109,7 +109,7 @@ test('it waits while a broker is away, and leaves cordoned brokers and the moves
   expect(assignment(world)).toEqual(lopsided.map(({ replicas }) => replicas.join()));
   await world.configure('samsa.auto.balance.rest.ms', '0');
   const preferred = () => new Set(world.partitions.map(({ replicas }) => replicas[0]));
-  await world.until('the leaders are spread', () => preferred().size === 3, PATIENCE_MS);
+  await world.until('the leaders are spread', () => preferred().size === 3, TIMEOUT_MS);
 });
 
 test('it does not fill a broker that is being removed', long, async () => {
@@ -132,7 +132,7 @@ test.for(['dies', 'fills up'])('the command gives up the moves to a broker that 
   await world.serves(4);
   const options = command(1);
   const balancing = balanceCluster(world.client, options);
-  await world.until('moves begin', () => world.isMoving, PATIENCE_MS);
+  await world.until('moves begin', () => world.isMoving, TIMEOUT_MS);
   await world.run(INTERVAL_MS);
   if (trouble === 'dies') machine.kill();
   else {
@@ -152,11 +152,11 @@ test('a move is not cancelled if the partition needs its new replica', long, asy
   await world.serves(4, 5);
   await world.stop(5);
   await world.finish(reassign(world.client, ORDERS, [{ partitionIndex: 0, replicas: [1, 4, 5] }]));
-  await world.until('broker 4 is in sync', () => world.partitions[0]!.isr.includes(4), PATIENCE_MS);
+  await world.until('broker 4 is in sync', () => world.partitions[0]!.isr.includes(4), TIMEOUT_MS);
   await world.stop(3);
   expect(await world.finish(stopMoves(world.client))).toEqual({ cancelled: 0, spared: 1 });
   world.start(world.machine(3));
-  await world.until('broker 3 is in sync', () => world.partitions[0]!.isr.includes(3), PATIENCE_MS);
+  await world.until('broker 3 is in sync', () => world.partitions[0]!.isr.includes(3), TIMEOUT_MS);
   await world.run(INTERVAL_MS);
   expect(await world.finish(stopMoves(world.client))).toEqual({ cancelled: 1, spared: 0 });
 });

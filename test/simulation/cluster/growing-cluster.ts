@@ -29,7 +29,7 @@ import { OrdinaryClients } from './ordinary-clients.ts';
 export const ORDERS = 'orders';
 export const INTERVAL_MS = 1000;
 export const LOST_MS = 8000;
-export const PATIENCE_MS = 120_000;
+export const TIMEOUT_MS = 120_000;
 const SETTINGS = {
   'controller.listener.names': 'CONTROLLER',
   'log.dirs': '/data',
@@ -158,7 +158,7 @@ export class GrowingCluster extends World {
     return this.until(
       `brokers ${ids} serve`,
       () => ids.every((id) => isUp(id) && this.image!.brokers.get(id)?.fenced === false),
-      PATIENCE_MS,
+      TIMEOUT_MS,
     );
   }
 
@@ -172,7 +172,7 @@ export class GrowingCluster extends World {
         this.partitions.every(isWhole) && Math.max(...counts) - Math.min(...counts) <= 1 && Math.min(...counts) > 0
       );
     };
-    await this.until(`the replicas are even on ${ids}`, isEven, PATIENCE_MS).catch((failure) => {
+    await this.until(`the replicas are even on ${ids}`, isEven, TIMEOUT_MS).catch((failure) => {
       const lines = this.lines.filter((line) => line.startsWith('automatic')).slice(-5);
       throw new Violation(
         `${failure.message}: ${this.partitions.map(({ replicas }) => replicas).join(' ')}; ${lines.join('; ')}`,
@@ -262,7 +262,7 @@ export class GrowingCluster extends World {
   }
 
   finish<T>(work: Promise<T>): Promise<T> {
-    return this.time.finish(work, PATIENCE_MS);
+    return this.time.finish(work, TIMEOUT_MS);
   }
 }
 

@@ -3,7 +3,7 @@ import { ClusterHistory } from '../../../src/broker/node/balancing/cluster-histo
 import { Violation } from '../../broker/raft/simulation/safety.ts';
 import { type PlantedBugs, replace } from '../planted-bug.ts';
 import { Timeout } from '../world.ts';
-import { PATIENCE_MS, threeNodes } from './growing-cluster.ts';
+import { TIMEOUT_MS, threeNodes } from './growing-cluster.ts';
 import { plantedBugs } from './planted-bugs.ts';
 
 /** Mistakes that `runBalancing` must find. */
@@ -43,7 +43,7 @@ export async function runBalancing(seed: number): Promise<void> {
   await world.run(world.between([0, 3000]));
   world.join(5);
   await world.serves(...ids);
-  await world.until('moves begin', () => world.isMoving || world.replicasOn(5) > 0, PATIENCE_MS);
+  await world.until('moves begin', () => world.isMoving || world.replicasOn(5) > 0, TIMEOUT_MS);
   await world.run(world.between([0, 500]));
   const crashed = victim(ids);
   world.crash(world.machine(crashed));
@@ -54,7 +54,7 @@ export async function runBalancing(seed: number): Promise<void> {
   world.tell(`node${lost} is lost`);
   world.machine(lost).losePower();
   await world
-    .until('its replicas move', () => world.replicasOn(lost) === 0, PATIENCE_MS)
+    .until('its replicas move', () => world.replicasOn(lost) === 0, TIMEOUT_MS)
     .catch((failure) => {
       throw failure instanceof Timeout ? new Violation(`the lost broker ${lost} still has replicas`) : failure;
     });
@@ -62,7 +62,7 @@ export async function runBalancing(seed: number): Promise<void> {
   // Only a running broker takes changes of its own configs.
   const leftovers = (): string[] => world.leftovers.filter((each) => !each.startsWith(`4:${lost} `));
   await world
-    .until('the throttles are removed', () => leftovers().length === 0, PATIENCE_MS)
+    .until('the throttles are removed', () => leftovers().length === 0, TIMEOUT_MS)
     .catch(() => {
       throw new Violation(`left behind: ${leftovers().join(', ')}`);
     });

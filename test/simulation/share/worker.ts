@@ -112,12 +112,12 @@ export class Worker {
       shareAcquireMode: world.count(0, 1),
     };
     const fetched = isApart ? undefined : await member.fetch({ ...limits, batchSize: 4 }, acks);
-    const answer = fetched ?? (await member.acknowledge(acks));
-    if (answer.errorCode !== ErrorCode.NONE) return false;
+    const response = fetched ?? (await member.acknowledge(acks));
+    if (response.errorCode !== ErrorCode.NONE) return false;
     const [receivedMs, leaderEpochs] = [world.time.monotonic(), epochs()];
     const results = new Map(
       fetched === undefined
-        ? answer.responses[0]?.partitions.map((each) => [each.partitionIndex, each.errorCode] as const)
+        ? response.responses[0]?.partitions.map((each) => [each.partitionIndex, each.errorCode] as const)
         : partitionsOf(fetched).map((each) => [each.partitionIndex, each.acknowledgeErrorCode] as const),
     );
     for (const held of before) {

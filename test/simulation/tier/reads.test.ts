@@ -144,8 +144,8 @@ it('a search by time ends with remote.list.offsets.request.timeout.ms', async ()
   world.store.faults.unreachable = true;
   const topics = [{ name: TOPIC, partitions: [{ partitionIndex: 0, timestamp: 1n }] }];
   const broker = await world.within(world.client.any());
-  const answer = await world.within(broker.send(api.listOffsets, { replicaId: -1, topics }, { maxVersion: 9 }));
-  expect(answer.topics[0]!.partitions[0]!.errorCode).toBe(ErrorCode.REQUEST_TIMED_OUT);
+  const response = await world.within(broker.send(api.listOffsets, { replicaId: -1, topics }, { maxVersion: 9 }));
+  expect(response.topics[0]!.partitions[0]!.errorCode).toBe(ErrorCode.REQUEST_TIMED_OUT);
 });
 
 it('a failing store is an error that clients retry, and leaves the disk online', async () => {

@@ -63,9 +63,9 @@ it('a new replica goes on after an election in the topic for remote metadata', a
   const { open } = Tier;
   const spy = vi.spyOn(Tier, 'open').mockImplementation((options) => {
     const send: typeof options.send = async (...request) => {
-      const answer = await options.send(...request);
+      const response = await options.send(...request);
       const topics = [{ partitions: [{ errorCode: ErrorCode.FENCED_LEADER_EPOCH }] }];
-      return isFenced ? { ...answer, topics } : answer;
+      return isFenced ? { ...response, topics } : response;
     };
     return open({ ...options, send });
   });

@@ -94,10 +94,10 @@ export class TieredCluster extends BrokerCluster {
         const [leaderId] = await client.leadersOf([place]);
         const request = { acks: -1, timeoutMs: 30_000, topicData };
         const { responses } = await client.toLeader(leaderId!, [place], api.produce, request, { maxVersion: 12 });
-        const answer = responses[0]!.partitionResponses[0]!;
-        if (answer.errorCode !== ErrorCode.NONE) client.forgetLeader(TOPIC, partition);
-        throwIfFailed(answer);
-        return answer.baseOffset;
+        const response = responses[0]!.partitionResponses[0]!;
+        if (response.errorCode !== ErrorCode.NONE) client.forgetLeader(TOPIC, partition);
+        throwIfFailed(response);
+        return response.baseOffset;
       }),
     );
   }
@@ -163,9 +163,9 @@ export class TieredCluster extends BrokerCluster {
         client.forgetLeader(TOPIC, 0);
         const [leaderId] = await client.leadersOf([place]);
         const response = await client.toLeader(leaderId!, [place], api.listOffsets, { replicaId: -1, topics });
-        const answer = response.topics[0]!.partitions[0]!;
-        throwIfFailed(answer);
-        return answer.offset;
+        const result = response.topics[0]!.partitions[0]!;
+        throwIfFailed(result);
+        return result.offset;
       }),
     );
   }

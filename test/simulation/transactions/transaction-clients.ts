@@ -19,8 +19,8 @@ const TRANSACTION_TIMEOUT_MS = 2000;
 /** How long a batch may be on its way. */
 export const LATEST_MS = 2000;
 /** How long clients retry. */
-const PATIENCE_MS = 3000;
-export const CLIENT_PROPERTIES = { 'request.timeout.ms': '1000', 'default.api.timeout.ms': String(PATIENCE_MS) };
+const TIMEOUT_MS = 3000;
+export const CLIENT_PROPERTIES = { 'request.timeout.ms': '1000', 'default.api.timeout.ms': String(TIMEOUT_MS) };
 const GROUP = 'copiers';
 
 /** One broker or several. */
@@ -128,7 +128,7 @@ export class TransactionClients {
     while (!isOver()) {
       const name = `${transactionalId}.${lives.length}`;
       const client = world.newClient(CLIENT_PROPERTIES);
-      const producer = this.#newProducer(client, transactionalId, PATIENCE_MS, TRANSACTION_TIMEOUT_MS);
+      const producer = this.#newProducer(client, transactionalId, TIMEOUT_MS, TRANSACTION_TIMEOUT_MS);
       const life = producer
         .init()
         .then(() => live(producer, name, client))

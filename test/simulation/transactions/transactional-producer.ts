@@ -116,12 +116,12 @@ export class TransactionalProducer {
     const body = { transactionalId, acks: -1, timeoutMs: 1000, topicData };
     const options = { maxVersion: VERSIONS[transactionVersion].produce };
     const { responses } = await this.#cluster.toLeader(leader, [place], api.produce, body, options);
-    const answer = responses[0]!.partitionResponses[0]!;
-    if (isBehindOthers && answer.errorCode === ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER) {
+    const response = responses[0]!.partitionResponses[0]!;
+    if (isBehindOthers && response.errorCode === ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER) {
       throw new KafkaError('REQUEST_TIMED_OUT', `an earlier batch for ${name} must be sent again before this one`);
     }
-    throwIfFailed(answer, `Produce to ${name}`);
-    return answer.baseOffset;
+    throwIfFailed(response, `Produce to ${name}`);
+    return response.baseOffset;
   }
 
   /** Commits offsets of a consumer group with the transaction. */
@@ -132,8 +132,9 @@ export class TransactionalProducer {
       await this.#retrying(() => this.#ask(api.addOffsetsToTxn, body));
       this.#added.add(groupId);
     }
-    const check = (answer: Decoded<(typeof api.txnOffsetCommit)[1]>): void => {
-      for (const each of answer.topics.flatMap(({ partitions }) => partitions)) throwIfFailed(each, 'TxnOffsetCommit');
+    const check = (response: Decoded<(typeof api.txnOffsetCommit)[1]>): void => {
+      for (const each of response.topics.flatMap(({ partitions }) => partitions))
+        throwIfFailed(each, 'TxnOffsetCommit');
     };
     const options = { patienceMs, maxVersion: VERSIONS[transactionVersion].txnOffsetCommit };
     const body = { transactionalId, groupId, ...this.#identity, memberId: '', topics: topicsToCommit(offsets) };
@@ -167,8 +168,8 @@ export class TransactionalProducer {
   async #end(committed: boolean): Promise<void> {
     const { transactionalId, transactionVersion } = this.#options;
     const body = { transactionalId, ...this.#identity, committed };
-    const answer = await this.#ask(api.endTxn, body, VERSIONS[transactionVersion].endTxn);
-    if (answer.producerId >= 0) this.#begin(answer);
+    const response = await this.#ask(api.endTxn, body, VERSIONS[transactionVersion].endTxn);
+    if (response.producerId >= 0) this.#begin(response);
     this.#added.clear();
   }
 
@@ -212,11 +213,11 @@ export class TransactionalProducer {
   ): Promise<Decoded<Res>> {
     try {
       this.#coordinator ??= await this.#cluster.coordinator(this.#options.transactionalId, 'transaction');
-      const answer = await this.#coordinator.send(request, body, { maxVersion });
-      if ('errorCode' in answer && typeof answer.errorCode === 'number') {
-        throwIfFailed({ errorCode: answer.errorCode }, request[0].name);
+      const response = await this.#coordinator.send(request, body, { maxVersion });
+      if ('errorCode' in response && typeof response.errorCode === 'number') {
+        throwIfFailed({ errorCode: response.errorCode }, request[0].name);
       }
-      return answer;
+      return response;
     } catch (failure) {
       this.#coordinator = undefined;
       throw failure;

@@ -31,7 +31,7 @@ import { ConsumerGroup } from './consumer/consumer-group.ts';
 import { type DescribedConsumerGroup, describeConsumerGroup } from './consumer/describe.ts';
 import { consumerHeartbeat } from './consumer/heartbeat.ts';
 import { removeLeavers } from './consumer/leave.ts';
-import type { Heartbeat, HeartbeatAnswer, HeartbeatClient } from './consumer/request.ts';
+import type { Heartbeat, HeartbeatClient, HeartbeatResult } from './consumer/request.ts';
 import { validatePattern } from './consumer/topic-patterns.ts';
 import { deleteGroup } from './delete-groups.ts';
 import { describeGroup, type GroupFilter, listGroups } from './describe-groups.ts';
@@ -239,7 +239,7 @@ export class GroupCoordinator implements Coordinator {
   }
 
   /** Answers a member of a consumer group (KIP-848). */
-  async consumerHeartbeat(request: Heartbeat, client: HeartbeatClient, payer?: string): Promise<HeartbeatAnswer> {
+  async consumerHeartbeat(request: Heartbeat, client: HeartbeatClient, payer?: string): Promise<HeartbeatResult> {
     const { subscribedTopicRegex: pattern } = request;
     // A decision cannot wait, so the pattern is validated first.
     const patternError = pattern ? await validatePattern(client.match, pattern) : null;

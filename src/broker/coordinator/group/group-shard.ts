@@ -146,7 +146,7 @@ export class GroupShard implements Shard<GroupRecord> {
 /** Answers all waiting requests of a group that this broker no longer has. */
 function sendAway(group: ClassicGroup): void {
   for (const member of group.members()) {
-    member.answerJoin({ error: 'NOT_COORDINATOR', memberId: member.memberId });
-    member.answerSync({ error: 'NOT_COORDINATOR' });
+    member.respondToJoin({ error: 'NOT_COORDINATOR', memberId: member.memberId });
+    member.respondToSync({ error: 'NOT_COORDINATOR' });
   }
 }

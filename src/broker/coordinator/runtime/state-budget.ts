@@ -18,7 +18,7 @@ const NO_PRODUCER_ID = -1;
 const RECORD_BYTES = 600;
 /** For growth, a client may hold this multiple of what stays free: 89 % of the budget instead of 80 %. */
 const GROWTH_SHARE_OF_FREE = 8;
-const LONGEST_PLAIN_KEY = 128;
+const MAX_PLAIN_KEY = 128;
 
 const ADVICE = 'delete unused groups, or raise samsa.coordinator.max.state.bytes';
 
@@ -187,5 +187,5 @@ export class StateLedger {
 
 /** Clients choose the IDs in keys, and very long strings collide in a `Map`. */
 function keyText(key: Buffer): string {
-  return key.length <= LONGEST_PLAIN_KEY ? key.toString('latin1') : hash('sha256', key, 'base64');
+  return key.length <= MAX_PLAIN_KEY ? key.toString('latin1') : hash('sha256', key, 'base64');
 }

@@ -10,7 +10,7 @@ import type { MetadataImage } from '../../metadata/image/image.ts';
 import { coordinatorKey } from './coordinator-key.ts';
 import type { Persister, ReadState, SharePartitionKey, StateSummary, StateWrite } from './persister.ts';
 import { furthest } from './state-batches.ts';
-import { type PartitionAnswer, type SendToBroker, type StateCall, sendCalls } from './state-requests.ts';
+import { type PartitionResponse, type SendToBroker, type StateCall, sendCalls } from './state-requests.ts';
 
 export interface ClusterPersisterOptions {
   readonly clock: Clock;
@@ -27,7 +27,7 @@ interface Call {
   /** Its key in `#queues`. */
   readonly queueName: string;
   request: StateCall;
-  readonly callers: { resolve(answer: PartitionAnswer): void; reject(error: KafkaError): void }[];
+  readonly callers: { resolve(response: PartitionResponse): void; reject(error: KafkaError): void }[];
   readonly deadlineMs: number;
   backoffMs: number;
   /** The request that is under way. Answers to earlier ones are ignored. */
@@ -83,8 +83,8 @@ export class ClusterPersister implements Persister {
   }
 
   async readSummary(key: SharePartitionKey): Promise<StateSummary> {
-    const answer = await this.#call(key, { kind: 'readSummary', fields: {} });
-    const { stateEpoch, leaderEpoch, startOffset, deliveryCompleteCount } = answer;
+    const response = await this.#call(key, { kind: 'readSummary', fields: {} });
+    const { stateEpoch, leaderEpoch, startOffset, deliveryCompleteCount } = response;
     return { stateEpoch, leaderEpoch, startOffset, deliveryCompleteCount };
   }
 
@@ -97,7 +97,7 @@ export class ClusterPersister implements Persister {
     }
   }
 
-  #call(key: SharePartitionKey, request: StateCall): Promise<PartitionAnswer> {
+  #call(key: SharePartitionKey, request: StateCall): Promise<PartitionResponse> {
     return new Promise((resolve, reject) => {
       const name = coordinatorKey(key);
       const queueName = request.kind === 'readSummary' ? `${name} summary` : name;
@@ -173,12 +173,12 @@ export class ClusterPersister implements Persister {
   async #send(brokerId: number, calls: readonly Call[]): Promise<void> {
     const attempt = { brokerId };
     for (const call of calls) call.attempt = attempt;
-    const answers = await sendCalls(this.#options.send, brokerId, calls);
+    const responses = await sendCalls(this.#options.send, brokerId, calls);
     for (const [index, call] of calls.entries()) {
       if (call.attempt !== attempt) continue;
-      const answer = answers[index]!;
-      if (answer instanceof KafkaError) this.#failed(call, answer);
-      else for (const { resolve } of this.#finish(call)) resolve(answer);
+      const response = responses[index]!;
+      if (response instanceof KafkaError) this.#failed(call, response);
+      else for (const { resolve } of this.#finish(call)) resolve(response);
     }
   }
 

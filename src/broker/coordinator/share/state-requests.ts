@@ -28,10 +28,10 @@ export type StateCall =
   | { readonly kind: 'write'; readonly fields: StateWrite }
   | { readonly kind: 'delete' | 'readSummary'; readonly fields: Record<never, never> };
 
-/** Fields that the response does not have are as in `NO_ANSWER`. */
-export type PartitionAnswer = ReadState & StateSummary;
+/** Fields that the response does not have are as in `NO_RESPONSE`. */
+export type PartitionResponse = ReadState & StateSummary;
 
-const NO_ANSWER: PartitionAnswer = {
+const NO_RESPONSE: PartitionResponse = {
   stateEpoch: 0,
   leaderEpoch: 0,
   startOffset: UNINITIALIZED,
@@ -57,7 +57,7 @@ export async function sendCalls(
   send: SendToBroker,
   brokerId: number,
   calls: readonly { readonly key: SharePartitionKey; readonly request: StateCall }[],
-): Promise<(PartitionAnswer | KafkaError)[]> {
+): Promise<(PartitionResponse | KafkaError)[]> {
   const byTopic = new Map<string, { readonly partition: number }[]>();
   for (const { key, request } of calls) {
     const partitions = byTopic.get(key.topicId) ?? [];
@@ -69,14 +69,17 @@ export async function sendCalls(
     groupId: key.groupId,
     topics: Array.from(byTopic, ([topicId, partitions]) => ({ topicId, partitions })),
   };
-  const answers = new Map<string, PartitionAnswer | KafkaError>();
+  const responses = new Map<string, PartitionResponse | KafkaError>();
   try {
     const { results } = await send<StateApi[0], StateApi[1]>(brokerId, APIS[request.kind], body);
     for (const { topicId, partitions } of results) {
-      for (const answer of partitions) {
-        const error = errorName(answer.errorCode);
-        const result = answer.errorCode === ErrorCode.NONE ? Object.assign({}, NO_ANSWER, answer) : undefined;
-        answers.set(`${topicId}:${answer.partition}`, result ?? new KafkaError(error, answer.errorMessage ?? error));
+      for (const response of partitions) {
+        const error = errorName(response.errorCode);
+        const result = response.errorCode === ErrorCode.NONE ? Object.assign({}, NO_RESPONSE, response) : undefined;
+        responses.set(
+          `${topicId}:${response.partition}`,
+          result ?? new KafkaError(error, response.errorMessage ?? error),
+        );
       }
     }
   } catch (cause) {
@@ -86,5 +89,5 @@ export async function sendCalls(
   }
   // Coordinators answer nothing for an empty group id.
   const missing = (): KafkaError => new KafkaError('INVALID_REQUEST', 'the share coordinator ignored the request');
-  return calls.map(({ key }) => answers.get(`${key.topicId}:${key.partition}`) ?? missing());
+  return calls.map(({ key }) => responses.get(`${key.topicId}:${key.partition}`) ?? missing());
 }

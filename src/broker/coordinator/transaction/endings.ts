@@ -51,7 +51,7 @@ interface Ending {
 }
 
 const FIRST_BACKOFF_MS = 10;
-const LONGEST_BACKOFF_MS = 1000;
+const MAX_BACKOFF_MS = 1000;
 /** After this time, the log names the transaction once. */
 const LATE_AFTER_MS = 30_000;
 
@@ -135,7 +135,7 @@ export class TransactionEndings {
     if (isDone || this.#endings.get(transactionalId) !== ending) return;
     this.#report(transactionalId, ending);
     ending.retry = clock.after(ending.backoffMs, () => void this.#run(transactionalId, ending));
-    ending.backoffMs = Math.min(ending.backoffMs * 2, LONGEST_BACKOFF_MS);
+    ending.backoffMs = Math.min(ending.backoffMs * 2, MAX_BACKOFF_MS);
   }
 
   #report(transactionalId: string, ending: Ending): void {

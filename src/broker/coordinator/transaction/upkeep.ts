@@ -20,7 +20,7 @@ export interface UpkeepOptions {
 }
 
 /** If many producers die together, the log names only the first ones. */
-const MOST_NAMED = 10;
+const MAX_NAMED = 10;
 
 export class TransactionUpkeep {
   readonly #options: UpkeepOptions;
@@ -63,7 +63,7 @@ export class TransactionUpkeep {
     });
     const failed = (await Promise.allSettled(attempts)).find((outcome) => outcome.status === 'rejected');
     if (aborted.length > 0) {
-      const fields = { count: aborted.length, transactions: aborted.slice(0, MOST_NAMED) };
+      const fields = { count: aborted.length, transactions: aborted.slice(0, MAX_NAMED) };
       logger.warn(fields, 'aborted transactions that were open for longer than their time-out');
     }
     if (failed !== undefined) {

@@ -24,7 +24,7 @@ export function isOnlyForNodes(access: Access): boolean {
 }
 
 /** The decisions of a request that the audit log gets. */
-const MOST_DECISIONS = 20;
+const MAX_DECISIONS = 20;
 
 /** An object with an authorizer, usually the broker. */
 interface Guarded {
@@ -48,7 +48,7 @@ export function isAllowed(
   if (!decision.isAllowed) context.decisions ??= [];
   const { decisions } = context;
   // Refusals have room of their own.
-  if (decisions !== null && decisions.length < MOST_DECISIONS * (decision.isAllowed ? 1 : 2)) decisions.push(decision);
+  if (decisions !== null && decisions.length < MAX_DECISIONS * (decision.isAllowed ? 1 : 2)) decisions.push(decision);
   return decision.isAllowed;
 }
 

@@ -2,7 +2,7 @@ import { type ErrorName, toKafkaError } from '../../../../protocol/errors.ts';
 import type { CommitRequest } from '../../coordinator/group/requests.ts';
 import type { BrokerContext } from '../context.ts';
 import type { RequestContext } from '../request-context.ts';
-import { answerPartitions } from './known-partitions.ts';
+import { respondForPartitions } from './known-partitions.ts';
 
 interface PartitionToCommit {
   readonly partitionIndex: number;
@@ -18,7 +18,7 @@ interface PartitionToCommit {
  * @param commit resolves with the results in the same order
  * @param errorFor the error that the client's version knows
  */
-export function answerCommits(
+export function respondToCommits(
   topics: readonly {
     readonly name: string;
     readonly topicId: string;
@@ -30,7 +30,7 @@ export function answerCommits(
   commit: (offsets: CommitRequest['offsets']) => Promise<readonly ErrorName[]>,
   errorFor: (apiVersion: number, error: ErrorName) => ErrorName,
 ) {
-  return answerPartitions(topics, byId, context, broker, async (known) => {
+  return respondForPartitions(topics, byId, context, broker, async (known) => {
     if (known.length === 0) return [];
     try {
       return await commit(

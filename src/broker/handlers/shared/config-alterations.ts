@@ -63,7 +63,7 @@ export async function alterResources<R extends Resource>(
     if (outcome !== undefined) settled.set(resource, outcome);
     else if (resource.resourceType === ConfigResource.BROKER && broker.listenerType === 'broker') {
       // The controller does not know the other configs of this broker.
-      const [checked] = alteration.check(resource).answer;
+      const [checked] = alteration.check(resource).response;
       const failure = checked?.error ?? (await listenerFailure(resource, broker));
       if (failure !== null) settled.set(resource, failure);
     } else if (resource.resourceType === ConfigResource.CLIENT_METRICS) {
@@ -73,13 +73,13 @@ export async function alterResources<R extends Resource>(
   }
   const forwarded = resources.filter((resource) => !settled.has(resource));
   const altered = forwarded.length === 0 ? [] : await alteration.ask(forwarded);
-  const answers = new Map(altered.map((answer) => [key(answer), answer.error]));
+  const responses = new Map(altered.map((response) => [key(response), response.error]));
   // As in Kafka, a controller answers a resource that occurs twice only once.
-  const answered = new Map(
+  const responded = new Map(
     resources.map((resource) => [broker.listenerType === 'broker' ? resource : key(resource), resource]),
   );
-  return Array.from(answered.values(), (resource) => {
-    const error = settled.has(resource) ? settled.get(resource)! : (answers.get(key(resource)) ?? null);
+  return Array.from(responded.values(), (resource) => {
+    const error = settled.has(resource) ? settled.get(resource)! : (responses.get(key(resource)) ?? null);
     const { resourceType, resourceName } = resource;
     return {
       resourceType,

@@ -11,7 +11,7 @@ import type { ConfigEntry } from '../../config/describe.ts';
  * The maximum number of configs in an answer, up to 200 MB. A resource needs ten bytes in the request and can have 300
  * configs.
  */
-const MOST_CONFIGS = 500_000;
+const MAX_CONFIGS = 500_000;
 
 type Request = Pick<Decoded<typeof describeConfigsRequest>, 'resources' | 'includeSynonyms' | 'includeDocumentation'>;
 type Result = NonNullable<Encodable<typeof describeConfigsResponse>['results']>[number];
@@ -22,7 +22,7 @@ export async function describeResources(
   describe: (resourceType: number, resourceName: string, keys: readonly string[]) => readonly ConfigEntry[],
   slices: Slices,
 ): Promise<Result[]> {
-  const answered = new Set<string>();
+  const responded = new Set<string>();
   /** The answers by the complete description, because most resources of a type have the same. */
   const known = new WeakMap<readonly ConfigEntry[], readonly ConfigEntry[]>();
   const results: Result[] = [];
@@ -30,13 +30,13 @@ export async function describeResources(
   for (const { resourceType, resourceName, configurationKeys } of request.resources) {
     if (slices.isOver) await slices.pause();
     const key = `${resourceType}:${resourceName}`;
-    if (answered.has(key)) continue;
-    answered.add(key);
+    if (responded.has(key)) continue;
+    responded.add(key);
     try {
-      if (count >= MOST_CONFIGS) {
+      if (count >= MAX_CONFIGS) {
         throw new KafkaError(
           'POLICY_VIOLATION',
-          `the response would exceed the limit of ${MOST_CONFIGS} configs; describe fewer resources in a request`,
+          `the response would exceed the limit of ${MAX_CONFIGS} configs; describe fewer resources in a request`,
         );
       }
       const entries = describe(resourceType, resourceName, configurationKeys ?? []);

@@ -17,7 +17,7 @@ export interface KnownPartition<P> {
  * error here. `ask` handles the others and resolves with their results in the same order.
  * @param byId whether topics are named by id
  */
-export async function answerPartitions<P extends { readonly partitionIndex: number }>(
+export async function respondForPartitions<P extends { readonly partitionIndex: number }>(
   topics: readonly { readonly name: string; readonly topicId?: string; readonly partitions: readonly P[] }[],
   byId: boolean,
   context: RequestContext,
@@ -36,13 +36,13 @@ export async function answerPartitions<P extends { readonly partitionIndex: numb
       return null;
     });
   });
-  const answers = (await ask(known)).values();
+  const responses = (await ask(known)).values();
   return topics.map(({ name, topicId, partitions }, t) => ({
     name,
     topicId,
     partitions: partitions.map(({ partitionIndex }, p) => ({
       partitionIndex,
-      errorCode: ErrorCode[refusals[t]![p] ?? answers.next().value!],
+      errorCode: ErrorCode[refusals[t]![p] ?? responses.next().value!],
     })),
   }));
 }

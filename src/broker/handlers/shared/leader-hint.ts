@@ -27,10 +27,10 @@ export function leaderHint(
 
 /** The addresses of all leaders in the answers. */
 export function nodeEndpointsOf(
-  answers: readonly { readonly currentLeader?: CurrentLeader | undefined }[],
+  responses: readonly { readonly currentLeader?: CurrentLeader | undefined }[],
   { listenerName }: RequestContext,
   broker: BrokerContext,
 ): { nodeId: number; host: string; port: number; rack: string | null }[] {
-  const ids = new Set(answers.map(({ currentLeader }) => currentLeader?.leaderId ?? -1));
+  const ids = new Set(responses.map(({ currentLeader }) => currentLeader?.leaderId ?? -1));
   return broker.liveBrokers(listenerName).filter(({ nodeId }) => ids.has(nodeId));
 }

@@ -40,7 +40,7 @@ export function nodeEndpoints(
 }
 
 /** The partition in responses to Vote, BeginQuorumEpoch and EndQuorumEpoch. */
-export function partitionAnswer<T extends object>({ error, leaderId, leaderEpoch }: LeaderView, rest: T) {
+export function partitionResponse<T extends object>({ error, leaderId, leaderEpoch }: LeaderView, rest: T) {
   const partition = { partitionIndex: 0, errorCode: ErrorCode[error], leaderId, leaderEpoch, ...rest };
   return [{ topicName: METADATA_TOPIC, partitions: [partition] }];
 }

@@ -11,7 +11,7 @@ import type { RequestContext } from '../request-context.ts';
 import { leaderHint } from './leader-hint.ts';
 
 /** The length of a UUID as text. */
-const LONGEST_MEMBER_ID = 36;
+const MAX_MEMBER_ID = 36;
 
 interface ShareRequest {
   readonly groupId: string | null;
@@ -41,8 +41,8 @@ export function memberOf({ groupId, memberId }: ShareRequest, broker: BrokerCont
     throw new KafkaError('UNSUPPORTED_VERSION', `share groups are off; upgrade the feature ${SHARE_VERSION}`);
   }
   if (groupId === null) throw new KafkaError('INVALID_REQUEST', 'the request has no group id');
-  if (!memberId || memberId.length > LONGEST_MEMBER_ID) {
-    throw new KafkaError('INVALID_REQUEST', `the member id must have 1 to ${LONGEST_MEMBER_ID} characters`);
+  if (!memberId || memberId.length > MAX_MEMBER_ID) {
+    throw new KafkaError('INVALID_REQUEST', `the member id must have 1 to ${MAX_MEMBER_ID} characters`);
   }
   return { groupId, memberId };
 }
@@ -131,12 +131,12 @@ export function errorFields(
 }
 
 /** The `responses` of an answer. */
-export function byTopicId<Answer>(answers: Iterable<readonly [topicId: string, answer: Answer]>) {
-  const topics = new Map<string, Answer[]>();
-  for (const [topicId, answer] of answers) {
+export function byTopicId<HandlerResponse>(responses: Iterable<readonly [topicId: string, response: HandlerResponse]>) {
+  const topics = new Map<string, HandlerResponse[]>();
+  for (const [topicId, response] of responses) {
     const partitions = topics.get(topicId);
-    if (partitions === undefined) topics.set(topicId, [answer]);
-    else partitions.push(answer);
+    if (partitions === undefined) topics.set(topicId, [response]);
+    else partitions.push(response);
   }
   return Array.from(topics, ([topicId, partitions]) => ({ topicId, partitions }));
 }

@@ -10,7 +10,7 @@ interface StateRequest<P extends { readonly partition: number }> {
 /** The facts that their handlers declare. */
 export const SHARE_STATE_API = {
   access: { cluster: 'CLUSTER_ACTION' },
-  pieces: [{ entries: ['topics', 'partitions'], answers: ['results', 'partitions'] }],
+  pieces: [{ entries: ['topics', 'partitions'], responses: ['results', 'partitions'] }],
   failed: ({ topics }: StateRequest<{ readonly partition: number }>, { errorCode, message }: KafkaError) => ({
     results: topics.map(({ topicId, partitions }) => ({
       topicId,
@@ -20,12 +20,12 @@ export const SHARE_STATE_API = {
 } as const;
 
 /** Asks about all partitions at the same time. As in Kafka, a request with an empty part gets an empty answer. */
-export async function answerShareStates<P extends { readonly partition: number }, T>(
+export async function respondWithShareStates<P extends { readonly partition: number }, T>(
   { groupId, topics }: StateRequest<P>,
   ask: (key: SharePartitionKey, asked: P) => Promise<T>,
 ) {
   if (groupId === '' || topics.some(({ partitions }) => partitions.length === 0)) return { results: [] };
-  const answer = async (topicId: string, asked: P) => {
+  const response = async (topicId: string, asked: P) => {
     const { partition } = asked;
     try {
       return Object.assign({ partition }, await ask({ groupId, topicId, partition }, asked));
@@ -36,7 +36,7 @@ export async function answerShareStates<P extends { readonly partition: number }
   };
   const results = topics.map(async ({ topicId, partitions }) => ({
     topicId,
-    partitions: await Promise.all(partitions.map((asked) => answer(topicId, asked))),
+    partitions: await Promise.all(partitions.map((asked) => response(topicId, asked))),
   }));
   return { results: await Promise.all(results) };
 }

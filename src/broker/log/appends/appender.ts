@@ -5,7 +5,7 @@
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { allBatches, type BatchView } from '../../../../protocol/records/batch.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
-import type { DiskRoom } from '../directories/disk-space.ts';
+import type { DiskSpace } from '../directories/disk-space.ts';
 import type { LogState } from '../log-state.ts';
 import type { Segment } from '../segments/segment.ts';
 import { validateForFollower, validateForLeader } from './batch-validator.ts';
@@ -65,16 +65,16 @@ interface StagedAppend {
   readonly bytes: Buffer | null;
 }
 
-const LARGEST_WRITE_BYTES = 1024 ** 2;
+const MAX_WRITE_BYTES = 1024 ** 2;
 
 export class Appender {
   readonly #log: LogState;
   readonly #clock: Clock;
   readonly #writes: DiskWrites;
-  readonly #room: DiskRoom | undefined;
+  readonly #room: DiskSpace | undefined;
   #rollOffset = 0;
 
-  constructor(log: LogState, clock: Clock, writes: DiskWrites, room: DiskRoom | undefined) {
+  constructor(log: LogState, clock: Clock, writes: DiskWrites, room: DiskSpace | undefined) {
     this.#log = log;
     this.#clock = clock;
     this.#writes = writes;
@@ -106,7 +106,7 @@ export class Appender {
       if (result === undefined) continue;
       staged.push(result);
       stagedBytes += result.bytes?.length ?? 0;
-      if (stagedBytes >= LARGEST_WRITE_BYTES) {
+      if (stagedBytes >= MAX_WRITE_BYTES) {
         const writing = this.#write(staged, stagedBytes);
         staged = [];
         stagedBytes = 0;

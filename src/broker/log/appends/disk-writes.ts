@@ -10,11 +10,11 @@
 import type { Clock } from '../../../common/platform/clock.ts';
 
 /** Larger writes always use the thread pool. A batch of 1 MB is written in less than a millisecond. */
-const LARGEST_BLOCKING_BYTES = 2 * 1024 * 1024;
+const MAX_BLOCKING_BYTES = 2 * 1024 * 1024;
 /** Smaller writes take less time than a switch to another thread. */
-const SMALLEST_PARALLEL_BYTES = 32 * 1024;
+const MIN_PARALLEL_BYTES = 32 * 1024;
 /** More threads would take the processor from the event loop. */
-const MOST_PARALLEL_WRITES = 2;
+const MAX_PARALLEL_WRITES = 2;
 const SLOW_MS = 5;
 /**
  * The back-off lasts this many times as long as the slow write. So the event loop is blocked for at most a tenth of the
@@ -54,8 +54,8 @@ export class DiskWrites {
 
   /** Whether a write of `bytes` may run on the event loop now. */
   mayBlock(bytes: number): boolean {
-    if (bytes > LARGEST_BLOCKING_BYTES || this.#clock.monotonic() < this.#backoffUntilMs) return false;
-    return bytes < SMALLEST_PARALLEL_BYTES || this.#later === 0 || this.#parallel >= MOST_PARALLEL_WRITES;
+    if (bytes > MAX_BLOCKING_BYTES || this.#clock.monotonic() < this.#backoffUntilMs) return false;
+    return bytes < MIN_PARALLEL_BYTES || this.#later === 0 || this.#parallel >= MAX_PARALLEL_WRITES;
   }
 
   /** Runs a write on the event loop. If it is slow, the back-off begins. */

@@ -13,9 +13,9 @@ import type { Executor } from '../../../common/platform/workers/executor.ts';
 import type { Segment } from '../segments/segment.ts';
 import { type CompactableLog, CompactionAborted } from './compactable-log.ts';
 import {
-  type CompactionAnswer,
   type CompactionCommand,
   type CompactionInput,
+  type CompactionResponse,
   compactionJob,
   type SegmentOptions,
 } from './compaction-job.ts';
@@ -98,7 +98,7 @@ class Cleaning {
   readonly #options: CleanerOptions;
   readonly #checkLog: () => void;
   readonly #toJob: ChannelWriter<CompactionCommand>;
-  readonly #fromJob: ChannelReader<CompactionAnswer>;
+  readonly #fromJob: ChannelReader<CompactionResponse>;
   readonly #chunkBytes: number;
   #readBytes = 0;
   #writtenBytes = 0;
@@ -174,10 +174,10 @@ class Cleaning {
     let latestOffset = -1;
     const receive = async (): Promise<void> => {
       for (;;) {
-        const answer = await this.#answer();
-        if (answer.type === 'full') isFull = true;
-        else if (answer.type === 'index') {
-          ({ latestOffset } = answer);
+        const response = await this.#response();
+        if (response.type === 'full') isFull = true;
+        else if (response.type === 'index') {
+          ({ latestOffset } = response);
           return;
         }
       }
@@ -239,10 +239,10 @@ class Cleaning {
         this.#fromJob.release();
         continue;
       }
-      const answer = message.value;
-      if (answer.type === 'end-of-group') return;
-      if (answer.type === 'aborted') cleaned.stageAborted(answer.transaction);
-      else if (answer.type === 'kept') this.#stage(cleaned, answer.batches);
+      const response = message.value;
+      if (response.type === 'end-of-group') return;
+      if (response.type === 'aborted') cleaned.stageAborted(response.transaction);
+      else if (response.type === 'kept') this.#stage(cleaned, response.batches);
     }
   }
 
@@ -274,7 +274,7 @@ class Cleaning {
     return settled(this.#toJob.value(command));
   }
 
-  async #answer(): Promise<CompactionAnswer> {
+  async #response(): Promise<CompactionResponse> {
     const message = await settled(this.#fromJob.take());
     this.#check();
     if ('bytes' in message) throw new TypeError('the job returned bytes while it collected keys');

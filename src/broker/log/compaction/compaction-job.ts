@@ -42,7 +42,7 @@ export type CompactionCommand =
 
 export type SegmentOptions = Pick<FilterOptions, 'highWatermark' | 'deleteRetentionMs' | 'keepsLegacyTombstones'>;
 
-export type CompactionAnswer =
+export type CompactionResponse =
   /** The offset map is full; do not send more keys. */
   | { readonly type: 'full' }
   | { readonly type: 'index'; readonly latestOffset: number }
@@ -70,7 +70,7 @@ type Steps<T> = Generator<Wait | undefined, T>;
 
 class CompactionSteps {
   readonly #input: ChannelReader<CompactionCommand>;
-  readonly #output: ChannelWriter<CompactionAnswer>;
+  readonly #output: ChannelWriter<CompactionResponse>;
   readonly #map: OffsetMap;
   readonly #nowMs: number;
   readonly #indexing: IndexOptions;
@@ -120,7 +120,7 @@ class CompactionSteps {
         if (!this.#isFull) this.#map.latestOffset = command.latestOffset;
         return;
       case 'end-of-index':
-        return yield* this.#answer({ type: 'index', latestOffset: this.#map.latestOffset });
+        return yield* this.#response({ type: 'index', latestOffset: this.#map.latestOffset });
       case 'group':
         this.#lastRecords = command.lastRecords;
         return;
@@ -140,7 +140,7 @@ class CompactionSteps {
         return;
       }
       case 'end-of-group':
-        return yield* this.#answer({ type: 'end-of-group' });
+        return yield* this.#response({ type: 'end-of-group' });
     }
   }
 
@@ -148,7 +148,7 @@ class CompactionSteps {
     for (const batch of this.#cut.take()) {
       if (this.#isFull) continue;
       this.#isFull = yield* indexBatch(batch, this.#indexing);
-      if (this.#isFull) yield* this.#answer({ type: 'full' });
+      if (this.#isFull) yield* this.#response({ type: 'full' });
     }
   }
 
@@ -157,7 +157,7 @@ class CompactionSteps {
     const measures: number[] = [];
     for (const batch of this.#cut.take()) {
       const bytes = yield* filterBatch(batch, options);
-      for (const transaction of this.#aborted.splice(0)) yield* this.#answer({ type: 'aborted', transaction });
+      for (const transaction of this.#aborted.splice(0)) yield* this.#response({ type: 'aborted', transaction });
       if (bytes === undefined) continue;
       const { lastOffset, maxTimestamp } = new BatchView(bytes);
       measures.push(bytes.length, lastOffset, maxTimestamp);
@@ -165,11 +165,11 @@ class CompactionSteps {
     }
     if (kept.length === 0) return;
     yield* this.#output.bytes(kept);
-    yield* this.#answer({ type: 'kept', batches: Float64Array.from(measures) });
+    yield* this.#response({ type: 'kept', batches: Float64Array.from(measures) });
   }
 
-  #answer(answer: CompactionAnswer): Steps<void> {
-    return this.#output.value(answer);
+  #response(response: CompactionResponse): Steps<void> {
+    return this.#output.value(response);
   }
 }
 

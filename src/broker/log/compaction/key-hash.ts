@@ -9,7 +9,7 @@ import { systemRandom } from '../../../common/platform/random.ts';
 const OUTPUT_64 = 0xee;
 const COMPRESSION_ROUNDS = 2;
 const FINAL_ROUNDS = 4;
-const LONGEST_BYTES = 128;
+const MAX_BYTES = 128;
 
 export class KeyHash {
   readonly #words = new Uint32Array(4);
@@ -23,7 +23,7 @@ export class KeyHash {
   /** Returns the same array for every key. */
   of(key: Buffer): Uint32Array {
     const words = this.#words;
-    if (key.length > LONGEST_BYTES) {
+    if (key.length > MAX_BYTES) {
       const digest = hash('sha256', key, 'buffer');
       for (let at = 0; at < words.length; at++) words[at] = digest.readUInt32LE(4 * at);
       return words;

@@ -11,7 +11,7 @@ import type { FileSystem } from '../../../common/platform/files/file-system.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import { systemRandom } from '../../../common/platform/random.ts';
 
-export interface DiskRoomOptions {
+export interface DiskSpaceOptions {
   /** `samsa.log.dir.reserve.bytes`; 0 lets the logs fill the disk. */
   readonly reserveBytes: number;
   readonly fs: FileSystem;
@@ -26,10 +26,10 @@ const CHECK_INTERVAL_MS = 1_000;
 const REACT_INTERVAL_MS = 5_000;
 const REACTION = 'the reaction to a nearly full disk';
 /** On small disks the reserve is this part of the disk. */
-const LARGEST_PART = 1 / 20;
+const MAX_PART = 1 / 20;
 /** Free space, in reserves, from which records are accepted again. One of them becomes the reserve file. */
 const ENOUGH_RESERVES = 2.5;
-const SMALLEST_RESERVE_BYTES = 64 * 1024;
+const MIN_RESERVE_BYTES = 64 * 1024;
 /** With this many reserves free, a start does not write the reserve file, so brokers that run for seconds never do. */
 const PLENTY_OF_RESERVES = 64;
 const PLENTY_MS = 10_000;
@@ -45,14 +45,14 @@ export class DiskFullError extends KafkaError {
   }
 }
 
-export class DiskRoom {
+export class DiskSpace {
   readonly directory: string;
   /**
    * Called when the disk has become nearly full, regularly while it is, and when it has room again. After a failure it is
    * called again.
    */
   react: () => Promise<void> = async () => {};
-  readonly #options: DiskRoomOptions;
+  readonly #options: DiskSpaceOptions;
   readonly #tasks: BackgroundTasks;
   readonly #openedMs: number;
   #isFull = false;
@@ -71,8 +71,8 @@ export class DiskRoom {
   #checking: Promise<void> | undefined;
 
   /** Releases some of the reserve if the disk is full. Call it before anything else is written to the directory. */
-  static async open(directory: string, options: DiskRoomOptions): Promise<DiskRoom> {
-    const room = new DiskRoom(directory, options);
+  static async open(directory: string, options: DiskSpaceOptions): Promise<DiskSpace> {
+    const room = new DiskSpace(directory, options);
     if (options.reserveBytes === 0) return room;
     const { fs } = options;
     if (await fs.exists(room.#reservePath)) room.#heldBytes = (await fs.stat(room.#reservePath)).size;
@@ -84,7 +84,7 @@ export class DiskRoom {
     return room;
   }
 
-  private constructor(directory: string, options: DiskRoomOptions) {
+  private constructor(directory: string, options: DiskSpaceOptions) {
     this.directory = directory;
     this.#options = options;
     this.#tasks = new BackgroundTasks(options.clock, options.logger);
@@ -147,7 +147,7 @@ export class DiskRoom {
       if (this.#isFull && (await this.#canWrite())) this.#hasRoom();
       return;
     }
-    const reserveBytes = Math.min(this.#options.reserveBytes, Math.floor(totalBytes * LARGEST_PART));
+    const reserveBytes = Math.min(this.#options.reserveBytes, Math.floor(totalBytes * MAX_PART));
     const wantedBytes = reserveBytes + this.#refusedBytes;
     this.#refusedBytes = 0;
     if (usableBytes < wantedBytes) this.#becomeFull(`${usableBytes} of ${totalBytes} bytes are free`);
@@ -167,12 +167,12 @@ export class DiskRoom {
     if (this.#heldBytes === 0) return;
     const { fs } = this.#options;
     const restBytes = Math.floor(this.#heldBytes / 2);
-    if (restBytes < SMALLEST_RESERVE_BYTES) await fs.remove(this.#reservePath);
+    if (restBytes < MIN_RESERVE_BYTES) await fs.remove(this.#reservePath);
     else {
       const file = await fs.open(this.#reservePath);
       await file.truncate(restBytes).finally(() => file.close());
     }
-    this.#heldBytes = restBytes < SMALLEST_RESERVE_BYTES ? 0 : restBytes;
+    this.#heldBytes = restBytes < MIN_RESERVE_BYTES ? 0 : restBytes;
   }
 
   /** Free space does not show a quota or a lack of inodes. */

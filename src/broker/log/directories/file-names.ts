@@ -25,7 +25,7 @@ export const PARTITION_METADATA = 'partition.metadata';
 
 const OFFSET_DIGITS = 20;
 /** The maximum length of a directory's name. */
-export const LONGEST_NAME = 255;
+export const MAX_NAME = 255;
 
 /** `00000000000000000042.log` */
 export function segmentFileName(baseOffset: number, suffix: SegmentSuffix): string {
@@ -60,7 +60,7 @@ export function removedDirectoryName(
   suffix: '-delete' | '-stray',
 ): string {
   const tail = `-${partition}.${uniqueId}${suffix}`;
-  return topic.slice(0, LONGEST_NAME - tail.length) + tail;
+  return topic.slice(0, MAX_NAME - tail.length) + tail;
 }
 
 /** `orders-0.<32 hex digits>-future`: a copy that will replace the log. */

@@ -11,7 +11,7 @@ import type { FileSystem } from '../../../common/platform/files/file-system.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import type { Log } from '../log.ts';
 import { type HeldLog, type LogLocation, type LogOpener, pathOf } from '../log-opener.ts';
-import { futureDirectoryName, LONGEST_NAME, logDirectoryName, type TopicPartition } from './file-names.ts';
+import { futureDirectoryName, logDirectoryName, MAX_NAME, type TopicPartition } from './file-names.ts';
 import type { LogDirectories } from './log-directories.ts';
 import type { LogDirectory } from './log-directory.ts';
 import type { LogRemover } from './log-remover.ts';
@@ -70,11 +70,8 @@ export class FutureLogs {
 
   #homeAt(tp: TopicPartition, path: string): LogDirectory {
     const name = futureDirectoryName(tp, NO_ID);
-    if (name.length > LONGEST_NAME) {
-      throw new KafkaError(
-        'INVALID_TOPIC_EXCEPTION',
-        `a directory ${name} would have a name over ${LONGEST_NAME} long`,
-      );
+    if (name.length > MAX_NAME) {
+      throw new KafkaError('INVALID_TOPIC_EXCEPTION', `a directory ${name} would have a name over ${MAX_NAME} long`);
     }
     const home = this.#options.directories.all.find((each) => each.path === path);
     if (home === undefined) throw new KafkaError('LOG_DIR_NOT_FOUND', `${path} is not a log dir of this broker`);

@@ -7,7 +7,7 @@ import type { Random } from '../../../common/platform/random.ts';
 import type { Executor } from '../../../common/platform/workers/executor.ts';
 import type { CleanerConfig } from '../compaction/log-cleaner.ts';
 import type { LogConfig } from '../log-config.ts';
-import type { DiskRoom } from './disk-space.ts';
+import type { DiskSpace } from './disk-space.ts';
 import type { TopicPartition } from './file-names.ts';
 
 /** The settings and services of a broker's log manager. */
@@ -28,7 +28,7 @@ export interface LogManagerOptions extends Partial<Intervals> {
   /** Whether a dir gets no new logs (`cordoned.log.dirs`). */
   readonly isCordoned?: (directory: string) => boolean;
   /** The free space of each dir, by path. */
-  readonly rooms?: ReadonlyMap<string, DiskRoom>;
+  readonly rooms?: ReadonlyMap<string, DiskSpace>;
   /** The name of a topic. If it has none, its log is set aside as `-stray` when it is found at start. */
   readonly topicName?: (topicId: string) => string | undefined;
   /** The id of the topic with this name. Replaces a damaged one in a log's directory. */

@@ -31,10 +31,10 @@ export interface DamageAt {
   readonly leaderEpoch: number;
 }
 
-const MOST_OFFSETS = 2 ** 31 - 1;
+const MAX_OFFSETS = 2 ** 31 - 1;
 const COPY_BYTES = 1024 ** 2;
 /** No batch is larger. */
-const MOST_TORN_BYTES = 2 ** 30;
+const MAX_TORN_BYTES = 2 ** 30;
 const LENGTH = 8;
 
 /**
@@ -43,7 +43,7 @@ const LENGTH = 8;
  */
 export async function findDamage(segment: Segment, first: DamageAt, limit: number | undefined): Promise<DamagedPart[]> {
   const parts: DamagedPart[] = [];
-  const below = limit ?? segment.baseOffset + MOST_OFFSETS;
+  const below = limit ?? segment.baseOffset + MAX_OFFSETS;
   let at = first;
   while (at.position < segment.sizeInBytes) {
     const next = await nextValidBatch(segment, at.position, { from: at.offset, below });
@@ -85,7 +85,7 @@ export async function isTornEnd(segment: Segment, position: number): Promise<boo
   await segment.readInto(header, position);
   // The rest of a preallocated file.
   if (header.every((byte) => byte === 0)) return true;
-  if (left > MOST_TORN_BYTES) return false;
+  if (left > MAX_TORN_BYTES) return false;
   const bytes = Buffer.allocUnsafe(left);
   await segment.readInto(bytes, position);
   if (new BatchView(bytes).sizeInBytes <= left) return false;

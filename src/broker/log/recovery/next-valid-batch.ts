@@ -4,7 +4,7 @@
  */
 import { BATCH_HEADER_BYTES, BatchView, frameFault, LOG_OVERHEAD_BYTES } from '../../../../protocol/records/batch.ts';
 import { readInt32, readInt64 } from '../../../../protocol/wire/integers.ts';
-import { SMALLEST_BATCH_BYTES } from '../segments/batch-walk.ts';
+import { MIN_BATCH_BYTES } from '../segments/batch-walk.ts';
 import type { Segment } from '../segments/segment.ts';
 
 /** Where an offset of the next valid batch must be. */
@@ -44,18 +44,18 @@ class Search {
     const header = await this.#read(position, BATCH_HEADER_BYTES);
     if (header.length < BATCH_HEADER_BYTES || frameFault(header, 0) !== undefined) return undefined;
     const next = position + LOG_OVERHEAD_BYTES + readInt32(header, LENGTH);
-    return next + SMALLEST_BATCH_BYTES > this.#segment.sizeInBytes
+    return next + MIN_BATCH_BYTES > this.#segment.sizeInBytes
       ? undefined
       : this.#batchAt(next, await this.#read(next, BATCH_HEADER_BYTES), 0);
   }
 
   async anywhere(start: number): Promise<ValidBatch | undefined> {
     const { sizeInBytes } = this.#segment;
-    for (let at = start; at + SMALLEST_BATCH_BYTES <= sizeInBytes; at += WINDOW_BYTES) {
+    for (let at = start; at + MIN_BATCH_BYTES <= sizeInBytes; at += WINDOW_BYTES) {
       const window = await this.#read(at, WINDOW_BYTES + BATCH_HEADER_BYTES);
       // The rest of a preallocated file.
       if (window.equals(Buffer.alloc(window.length))) continue;
-      const end = Math.min(WINDOW_BYTES, window.length - SMALLEST_BATCH_BYTES + 1);
+      const end = Math.min(WINDOW_BYTES, window.length - MIN_BATCH_BYTES + 1);
       for (let inWindow = 0; inWindow < end; inWindow++) {
         if (!this.#mayBegin(window, inWindow, at)) continue;
         const found = await this.#batchAt(at + inWindow, window, inWindow);
@@ -70,7 +70,7 @@ class Search {
     // An offset is below 2^53.
     if (bytes[at] !== 0 || bytes[at + 1]! > 0x1f || bytes[at + 16]! > 2) return false;
     const size = LOG_OVERHEAD_BYTES + readInt32(bytes, at + LENGTH);
-    if (size < SMALLEST_BATCH_BYTES || windowAt + at + size > this.#segment.sizeInBytes) return false;
+    if (size < MIN_BATCH_BYTES || windowAt + at + size > this.#segment.sizeInBytes) return false;
     const offset = readInt64(bytes, at);
     return offset >= this.#offsets.from && offset < this.#offsets.below && frameFault(bytes, at) === undefined;
   }

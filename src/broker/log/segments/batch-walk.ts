@@ -45,11 +45,11 @@ export function lastOffsetAt(buffer: Buffer, at: number): number {
 }
 
 /** The smallest legacy message: magic 0 without key and value. */
-export const SMALLEST_BATCH_BYTES = 26;
+export const MIN_BATCH_BYTES = 26;
 
 /** Whether enough bytes of the batch at `at` are before `end` for `batchSizeAt` and `lastOffsetAt`. */
 export function isHeaderThere(buffer: Buffer, at: number, end = buffer.length): boolean {
-  if (at + SMALLEST_BATCH_BYTES > end) return false;
+  if (at + MIN_BATCH_BYTES > end) return false;
   return buffer[at + MAGIC]! < 2 || at + LAST_OFFSET_DELTA + 4 <= end;
 }
 
@@ -90,7 +90,7 @@ export function cutBatches(buffer: Buffer, from: number, bound: number, maxBytes
 /** As `batchSizeAt`. Throws CORRUPT_MESSAGE for an invalid size. */
 export function checkedSizeAt(buffer: Buffer, at: number): number {
   const size = batchSizeAt(buffer, at);
-  if (size >= SMALLEST_BATCH_BYTES) return size;
+  if (size >= MIN_BATCH_BYTES) return size;
   throw new KafkaError(
     'CORRUPT_MESSAGE',
     `a batch in the log has a size of ${size} bytes; check its segment with samsa dump-log`,

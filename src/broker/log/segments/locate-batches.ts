@@ -4,7 +4,7 @@ import type { Segment } from './segment.ts';
 
 /** The first and the largest size of reads for headers. */
 const FIRST_BYTES = 2048;
-const MOST_BYTES = 1024 ** 2;
+const MAX_BYTES = 1024 ** 2;
 
 /** Complete batches that were not read. */
 export interface LocatedBatches {
@@ -16,19 +16,19 @@ export interface LocatedBatches {
 
 /**
  * Finds the batches that `Segment.read` would return, using the index and the headers at both ends. The batches in
- * between are not checked. `undefined` if they are smaller than `leastBytes`.
+ * between are not checked. `undefined` if they are smaller than `minBytes`.
  */
 export async function locateBatches(
   segment: Segment,
   from: number,
   bound: number,
-  leastBytes: number,
+  minBytes: number,
   maxBytes: number,
 ): Promise<LocatedBatches | undefined> {
   const before = await segment.startFor(from);
   const position = await walk(segment, before, (buffer, at) => lastOffsetAt(buffer, at) < from);
   const limit = Math.min(position + maxBytes, segment.sizeInBytes);
-  if (limit - position < leastBytes) return undefined;
+  if (limit - position < minBytes) return undefined;
   const known = await segment.startFor(bound - 1, limit);
   let nextOffset = from;
   const end = await walk(segment, Math.max(known, position), (buffer, at, batchPosition) => {
@@ -38,7 +38,7 @@ export async function locateBatches(
     return fits;
   });
   const sizeInBytes = end - position;
-  return sizeInBytes < leastBytes ? undefined : { position, sizeInBytes, nextOffset };
+  return sizeInBytes < minBytes ? undefined : { position, sizeInBytes, nextOffset };
 }
 
 /**
@@ -52,7 +52,7 @@ async function walk(
 ): Promise<number> {
   let reached = position;
   // Doubles each time, because an index may have few entries, with many small batches between them.
-  for (let bytes = FIRST_BYTES; reached < segment.sizeInBytes; bytes = Math.min(2 * bytes, MOST_BYTES)) {
+  for (let bytes = FIRST_BYTES; reached < segment.sizeInBytes; bytes = Math.min(2 * bytes, MAX_BYTES)) {
     const buffer = Buffer.allocUnsafe(Math.min(bytes, segment.sizeInBytes - reached));
     await segment.fill(buffer, reached);
     let at = 0;

@@ -6,7 +6,7 @@ import type { File } from '../../../common/platform/files/file-system.ts';
 import type { SegmentSuffix, TransientSuffix } from '../directories/file-names.ts';
 import { type LogConfig, rollAfterMs } from '../log-config.ts';
 import { largestTimestampIn, scanBatches } from './batch-scan.ts';
-import { cutBatches, isHeaderThere, type LocatedBatch, lastOffsetAt, SMALLEST_BATCH_BYTES } from './batch-walk.ts';
+import { cutBatches, isHeaderThere, type LocatedBatch, lastOffsetAt, MIN_BATCH_BYTES } from './batch-walk.ts';
 import type { SegmentIndexes } from './index-cache.ts';
 import { SharedFile } from './open-files.ts';
 import { type LogStorage, SegmentFiles } from './segment-files.ts';
@@ -206,7 +206,7 @@ export class Segment {
     for (;;) {
       const size = this.#sizeInBytes;
       const length = Math.min(size - position, wantBytes);
-      if (length < SMALLEST_BATCH_BYTES) return undefined;
+      if (length < MIN_BATCH_BYTES) return undefined;
       const taken = buffers.take(length);
       const inMemory = this.#file.current?.readNow(taken, position) ?? 0;
       const buffer = inMemory === length ? taken : await this.#readAt(position, taken, inMemory);

@@ -21,7 +21,7 @@ import { securityRecords } from '../image/security-records.ts';
 import { metadataVersionName } from '../releases.ts';
 import { checkUserRecords, type Decision, RecordWriter } from './decision.ts';
 
-const MOST_REMOVED_AT_ONCE = 10_000;
+const MAX_REMOVED_AT_ONCE = 10_000;
 /** Limits the work of a DeleteAcls request, and the size of its response. Its first filter is always allowed. */
 const MAX_COMPARISONS = 1_000_000;
 const MAX_MATCHES = 100_000;
@@ -35,7 +35,7 @@ export function createAcls(
   const writer = new RecordWriter(state);
   const known = new Set(Array.from(securityRecords(state).acls.values(), aclKey));
   const records: MetadataRecord[] = [];
-  const answer = acls.map((acl) => {
+  const response = acls.map((acl) => {
     const error = invalidAcl(acl);
     if (error !== undefined) return new KafkaError('INVALID_REQUEST', error);
     const rangeError = invalidRange(acl.host, writer.metadataVersion);
@@ -47,7 +47,7 @@ export function createAcls(
     checkUserRecords(records);
     return null;
   });
-  return { records, answer };
+  return { records, response };
 }
 
 /** Returns the deleted ACLs for each filter, including those that an earlier filter of the request has deleted. */
@@ -60,7 +60,7 @@ export function deleteAcls(
   const candidatesOf = aclIndex([...securityRecords(state).acls]);
   let comparisons = 0;
   let matches = 0;
-  const answer = filters.map((filter, index) => {
+  const response = filters.map((filter, index) => {
     const error = invalidFilter(filter);
     if (error !== undefined) return new KafkaError('INVALID_REQUEST', error);
     const candidates = candidatesOf(filter);
@@ -74,15 +74,15 @@ export function deleteAcls(
     for (const [id] of matching) {
       if (!removed.has(id)) removed.set(id, writer.write('RemoveAccessControlEntryRecord', { id }));
     }
-    if (removed.size > MOST_REMOVED_AT_ONCE) {
+    if (removed.size > MAX_REMOVED_AT_ONCE) {
       throw new KafkaError(
         'INVALID_REQUEST',
-        `Cannot remove more than ${MOST_REMOVED_AT_ONCE} acls in a single delete operation.`,
+        `Cannot remove more than ${MAX_REMOVED_AT_ONCE} acls in a single delete operation.`,
       );
     }
     return matching.map(([, acl]) => acl);
   });
-  return { records: [...removed.values()], answer };
+  return { records: [...removed.values()], response };
 }
 
 function tooManyFilters(problem: string): KafkaError {

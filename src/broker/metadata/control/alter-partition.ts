@@ -51,7 +51,7 @@ export function alterPartitions(
 ): Decision<AlteredTopic[]> {
   if (topics.length > 0) checkBrokerEpoch(state, brokerId, brokerEpoch);
   const records: MetadataRecord[] = [];
-  const answer = topics.map(({ topicId, partitions }) => ({
+  const response = topics.map(({ topicId, partitions }) => ({
     topicId,
     partitions: partitions.map((alteration): AlteredPartition => {
       const { partitionIndex } = alteration;
@@ -76,7 +76,7 @@ export function alterPartitions(
       return { partitionIndex, error: 'NONE', partition: after };
     }),
   }));
-  return { records, answer, writing: APART };
+  return { records, response, writing: APART };
 }
 
 function whyNot(

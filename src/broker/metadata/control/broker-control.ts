@@ -5,7 +5,7 @@
 
 import { sameClusterId } from '../../../../protocol/cluster-id.ts';
 import { KafkaError } from '../../../../protocol/errors.ts';
-import { MOST_NODES } from '../../config/cluster-size.ts';
+import { MAX_NODES } from '../../config/cluster-size.ts';
 import type { ControllerConfig } from '../controller-config.ts';
 import type {
   BrokerRegistrationRequest,
@@ -69,7 +69,7 @@ export function registerBroker(
       ...(writer.metadataVersion >= MetadataVersion.DIRECTORY_ASSIGNMENT ? { logDirs: request.directories } : {}),
     }),
   );
-  return { records, answer: { brokerEpoch: epoch }, writing: APART };
+  return { records, response: { brokerEpoch: epoch }, writing: APART };
 }
 
 /** Throws `KafkaError` for an invalid registration. */
@@ -145,7 +145,7 @@ export function unregisterBroker(state: MetadataImage, config: ControllerConfig,
     ...leaderAndIsrChanges(state, config, partitionsWithBrokerInElr(state, brokerId), { remove: brokerId }),
     new RecordWriter(state).write('UnregisterBrokerRecord', gone),
   ];
-  return { records, answer: null, writing: OF_A_USER_APART };
+  return { records, response: null, writing: OF_A_USER_APART };
 }
 
 /** Throws STALE_BROKER_EPOCH unless the broker is registered with that epoch. */
@@ -206,10 +206,10 @@ export function allocateProducerIds(
   const first = state.nextProducerId;
   const nextProducerId = first + PRODUCER_ID_BLOCK_SIZE;
   const record = new RecordWriter(state).write('ProducerIdsRecord', { brokerId, brokerEpoch, nextProducerId });
-  return { records: [record], answer: { first, count: PRODUCER_ID_BLOCK_SIZE } };
+  return { records: [record], response: { first, count: PRODUCER_ID_BLOCK_SIZE } };
 }
 
-/** Among the features of a controller's registration, it asks for the `MOST_NODES` ids from its own on (ADR 0061). */
+/** Among the features of a controller's registration, it asks for the `MAX_NODES` ids from its own on (ADR 0061). */
 export const NEW_NODE = { name: 'samsa.new.node', minSupportedVersion: 0, maxSupportedVersion: 0 } as const;
 
 export function registerController(state: MetadataImage, registration: ControllerRegistrationRequest): Decision<null> {
@@ -222,13 +222,13 @@ export function registerController(state: MetadataImage, registration: Controlle
   }
   const { controllerId, incarnationId } = registration;
   const features = registration.features.filter(({ name }) => name !== NEW_NODE.name);
-  for (let id = controllerId; features.length < registration.features.length && id < controllerId + MOST_NODES; id++) {
+  for (let id = controllerId; features.length < registration.features.length && id < controllerId + MAX_NODES; id++) {
     const owner = state.controllers.get(id) ?? state.brokers.get(id);
     if (owner !== undefined && owner.incarnationId !== incarnationId) {
       throw new KafkaError('DUPLICATE_BROKER_REGISTRATION', `Another node is registered with the id ${id}.`);
     }
   }
-  return { records: [writer.write('RegisterControllerRecord', { ...registration, features })], answer: null };
+  return { records: [writer.write('RegisterControllerRecord', { ...registration, features })], response: null };
 }
 
 /** Removes a controller. If it runs, it registers again. */
@@ -250,5 +250,5 @@ export function unregisterController(
   if (!state.controllers.has(controllerId)) {
     throw new KafkaError('CONTROLLER_ID_NOT_REGISTERED', `Controller ID ${controllerId} is not currently registered.`);
   }
-  return { records: [writer.write('UnregisterControllerRecord', { controllerId })], answer: null };
+  return { records: [writer.write('UnregisterControllerRecord', { controllerId })], response: null };
 }

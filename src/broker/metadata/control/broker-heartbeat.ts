@@ -55,13 +55,13 @@ export function brokerHeartbeat(
       ),
     );
   }
-  const answer = {
+  const response = {
     isCaughtUp,
     isFenced: next === 'fenced' || next === 'shut down',
     inControlledShutdown: next === 'controlled shutdown',
     shouldShutDown: next === 'shut down',
   };
-  return { records, answer, writing: APART };
+  return { records, response, writing: APART };
 }
 
 /**

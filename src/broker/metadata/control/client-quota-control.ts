@@ -34,18 +34,18 @@ export function alterClientQuotas(
 ): Decision<AlteredQuotas[]> {
   const writer = new RecordWriter(state);
   const records: MetadataRecord[] = [];
-  const answers = new Map<string, AlteredQuotas>();
+  const responses = new Map<string, AlteredQuotas>();
   for (const { entity, ops } of alterations) {
     const key = quotaKey(entity);
     const hasKeyTwice = new Set(ops.map((op) => op.key)).size < ops.length;
     // As in Kafka, if an entity occurs twice, the first change is applied and the second one determines the answer.
-    if (answers.has(key) || hasKeyTwice) {
+    if (responses.has(key) || hasKeyTwice) {
       const error = new KafkaError('INVALID_REQUEST', `Ignoring duplicate entity ${described(entity)}`);
-      answers.set(key, { entity, error });
+      responses.set(key, { entity, error });
       continue;
     }
     const error = invalidAlteration(entity, ops, unknownHosts);
-    answers.set(key, { entity, error: error === undefined ? null : new KafkaError('INVALID_REQUEST', error) });
+    responses.set(key, { entity, error: error === undefined ? null : new KafkaError('INVALID_REQUEST', error) });
     if (error !== undefined) continue;
     const current = state.clientQuotas.get(key)?.values;
     for (const { key: quota, value } of ops) {
@@ -61,7 +61,7 @@ export function alterClientQuotas(
       checkUserRecords(records);
     }
   }
-  return { records: validateOnly ? [] : records, answer: [...answers.values()] };
+  return { records: validateOnly ? [] : records, response: [...responses.values()] };
 }
 
 function invalidAlteration(

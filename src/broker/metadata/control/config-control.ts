@@ -14,7 +14,7 @@ import { checkUserRecords, type Decision, RecordWriter } from './decision.ts';
 import { isElrEnabled, MIN_ISR } from './topic-configs.ts';
 import { invalidTopicName } from './topic-names.ts';
 
-const LONGEST_VALUE_BYTES = 32767;
+const MAX_VALUE_BYTES = 32767;
 
 export function incrementalAlterConfigs(
   state: MetadataImage,
@@ -63,7 +63,7 @@ function alterAll<R extends Resource>(
     times.set(key, (times.get(key) ?? 0) + 1);
   }
   const records: MetadataRecord[] = [];
-  const answer: AlteredConfigs[] = [];
+  const response: AlteredConfigs[] = [];
   for (const resource of resources) {
     const { resourceType, resourceName } = resource;
     const key = configKey(resourceType, resourceName);
@@ -82,9 +82,9 @@ function alterAll<R extends Resource>(
       }
       checkUserRecords(records);
     }
-    answer.push({ resourceType, resourceName, error });
+    response.push({ resourceType, resourceName, error });
   }
-  return { records: validateOnly ? [] : records, answer };
+  return { records: validateOnly ? [] : records, response };
 }
 
 /** The new value of each config; null for its default. */
@@ -169,10 +169,10 @@ export function alterResource(
   const current = state.configs(resourceType, resourceName);
   checkResourceName(resourceType, resourceName);
   for (const value of changes.values()) {
-    if (value !== null && Buffer.byteLength(value) > LONGEST_VALUE_BYTES) {
+    if (value !== null && Buffer.byteLength(value) > MAX_VALUE_BYTES) {
       throw new KafkaError(
         'INVALID_CONFIG',
-        `The configuration value cannot be added because it exceeds the maximum value size of ${LONGEST_VALUE_BYTES} bytes.`,
+        `The configuration value cannot be added because it exceeds the maximum value size of ${MAX_VALUE_BYTES} bytes.`,
       );
     }
   }

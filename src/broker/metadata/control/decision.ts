@@ -10,7 +10,7 @@ import { type MetadataRecord, metadataRecord, type metadataRecords, type RecordT
 
 export interface Decision<T> {
   readonly records: readonly MetadataRecord[];
-  readonly answer: T;
+  readonly response: T;
   /** Default: `OF_A_USER`. */
   readonly writing?: Writing;
 }

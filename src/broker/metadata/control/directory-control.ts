@@ -24,7 +24,7 @@ export function assignReplicasToDirs(
   }
   const broker = checkBrokerEpoch(state, brokerId, brokerEpoch);
   const records: MetadataRecord[] = [];
-  const answer = assignments.map((assignment): AssignedReplica => {
+  const response = assignments.map((assignment): AssignedReplica => {
     const found = findReplica(state, brokerId, assignment);
     if (found instanceof KafkaError) return { ...assignment, error: found };
     const [topic, partition] = found;
@@ -38,7 +38,7 @@ export function assignReplicasToDirs(
     records.push(...leaderAndIsrChanges(state, config, [[topic, moved]], brokers));
     return { ...assignment, error: null };
   });
-  return { records, answer, writing: APART };
+  return { records, response, writing: APART };
 }
 
 function findReplica(

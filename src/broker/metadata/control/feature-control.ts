@@ -64,7 +64,7 @@ export function updateFeatures(
     if (name === ELR_VERSION) records.unshift(...recordsForElr(state, context, featureLevel));
   }
   const upgradesQuorum = !validateOnly && (wanted.get(KRAFT_VERSION)?.level ?? 0) > context.kraftVersion;
-  return { records: validateOnly ? [] : records, answer: { upgradesQuorum } };
+  return { records: validateOnly ? [] : records, response: { upgradesQuorum } };
 }
 
 function checkUpdate(

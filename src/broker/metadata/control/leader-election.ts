@@ -48,7 +48,7 @@ export function electLeaders(
       topic: name,
       partitions: [...partitions.keys()],
     }));
-  const answer = wanted.map(({ topic, partitions }) => ({
+  const response = wanted.map(({ topic, partitions }) => ({
     topic,
     partitions: partitions
       .map((partition) => {
@@ -60,7 +60,7 @@ export function electLeaders(
       })
       .filter(({ error }) => topics !== null || error?.error !== 'ELECTION_NOT_NEEDED'),
   }));
-  return { records, answer, writing: OF_A_USER_APART };
+  return { records, response, writing: OF_A_USER_APART };
 }
 
 /**
@@ -92,9 +92,9 @@ function electionRound(
   for (const [topic, partition] of partitions) {
     const elected = changeOfLeader(state, config, electionType, topic, partition);
     if (elected !== undefined) records.push(elected);
-    if (records.length === MAX_ELECTIONS_PER_ROUND) return { records, answer: true, writing: APART };
+    if (records.length === MAX_ELECTIONS_PER_ROUND) return { records, response: true, writing: APART };
   }
-  return { records, answer: false, writing: APART };
+  return { records, response: false, writing: APART };
 }
 
 function elect(

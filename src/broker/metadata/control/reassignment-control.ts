@@ -32,7 +32,7 @@ export function alterReassignments(
 ): Decision<ReassignedTopic[]> {
   const records: MetadataRecord[] = [];
   const placement = new DirectoryPlacement(state);
-  const answer = topics.map(({ name, partitions }) => ({
+  const response = topics.map(({ name, partitions }) => ({
     name,
     partitions: partitions.map(({ partitionIndex, replicas }) => {
       checkUserRecords(records);
@@ -55,7 +55,7 @@ export function alterReassignments(
       }
     }),
   }));
-  return { records, answer };
+  return { records, response };
 }
 
 export interface OngoingReassignment {

@@ -47,5 +47,5 @@ export function resetMetadata(
   const { acls, tokens } = securityRecords(state);
   for (const id of acls.keys()) records.push(writer.write('RemoveAccessControlEntryRecord', { id }));
   for (const tokenId of tokens.keys()) records.push(writer.write('RemoveDelegationTokenRecord', { tokenId }));
-  return { records, answer: topics.map(({ name }) => name), writing: WHOLE };
+  return { records, response: topics.map(({ name }) => name), writing: WHOLE };
 }

@@ -45,11 +45,11 @@ export function alterScramCredentials(
     );
   }
   const records = [...outcomes.values()].flatMap((outcome) => (outcome instanceof KafkaError ? [] : outcome));
-  const answer = Array.from(outcomes, ([user, outcome]) => ({
+  const response = Array.from(outcomes, ([user, outcome]) => ({
     user,
     error: outcome instanceof KafkaError ? outcome : null,
   }));
-  return { records, answer, writing: WHOLE };
+  return { records, response, writing: WHOLE };
 }
 
 function invalidDeletion(state: MetadataImage, { name, mechanism }: ScramDeletion): KafkaError | undefined {

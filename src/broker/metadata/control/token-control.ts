@@ -55,7 +55,7 @@ export function createToken(
     tokenId,
   };
   const record = new RecordWriter(state).write('DelegationTokenRecord', token);
-  return { records: [record], answer: { token, hmac: tokenHmac(secret, tokenId) } };
+  return { records: [record], response: { token, hmac: tokenHmac(secret, tokenId) } };
 }
 
 /** Returns the new expiry time. */
@@ -83,7 +83,7 @@ export function expireToken(
   checkMayChange(token, change.principal);
   if (change.periodMs < 0) {
     const gone = new RecordWriter(state).write('RemoveDelegationTokenRecord', { tokenId: token.tokenId });
-    return { records: [gone], answer: nowMs };
+    return { records: [gone], response: nowMs };
   }
   checkAlive(token, nowMs);
   return expiringAt(state, token, nowMs + change.periodMs);
@@ -161,5 +161,5 @@ function checkMayChange(token: DelegationToken, principal: string): void {
 function expiringAt(state: MetadataImage, token: DelegationToken, wantedMs: number): Decision<number> {
   const expirationTimestamp = Math.min(token.maxTimestamp, wantedMs);
   const record = new RecordWriter(state).write('DelegationTokenRecord', { ...token, expirationTimestamp });
-  return { records: [record], answer: expirationTimestamp };
+  return { records: [record], response: expirationTimestamp };
 }

@@ -35,7 +35,7 @@ export function createTopics(
   admit?: Admit,
 ): Decision<CreatedTopic[]> {
   const records: MetadataRecord[] = [];
-  const answer: CreatedTopic[] = [];
+  const response: CreatedTopic[] = [];
   const directories = new DirectoryPlacement(state);
   const { once, repeated } = splitByRepetition(request.topics, (topic) => topic.name);
   checkPartitionCount(once, ports.config);
@@ -43,17 +43,17 @@ export function createTopics(
   for (const topic of once) {
     try {
       const made = createTopic(state, ports, topic, directories, existing);
-      admit?.(made.answer.numPartitions);
+      admit?.(made.response.numPartitions);
       records.push(...made.records);
-      answer.push({ ...made.answer, topicId: request.validateOnly ? ZERO_UUID : made.answer.topicId });
+      response.push({ ...made.response, topicId: request.validateOnly ? ZERO_UUID : made.response.topicId });
     } catch (failure) {
-      answer.push(failedTopic(topic.name, toKafkaError(failure)));
+      response.push(failedTopic(topic.name, toKafkaError(failure)));
     }
   }
   for (const name of repeated)
-    answer.push(failedTopic(name, new KafkaError('INVALID_REQUEST', 'Duplicate topic name.')));
+    response.push(failedTopic(name, new KafkaError('INVALID_REQUEST', 'Duplicate topic name.')));
   if (records.length > MAX_USER_RECORDS) throw tooManyPartitions();
-  return { records: request.validateOnly ? [] : records, answer };
+  return { records: request.validateOnly ? [] : records, response };
 }
 
 function createTopic(
@@ -74,14 +74,14 @@ function createTopic(
     ...configRecords,
     ...replicas.map((assigned, partition) => newPartition(state, writer, topicId, partition, assigned, directories)),
   ];
-  const answer = {
+  const response = {
     name: topic.name,
     topicId,
     error: null,
     numPartitions: replicas.length,
     replicationFactor: replicas[0]?.length ?? 0,
   };
-  return { records, answer };
+  return { records, response };
 }
 
 /** As in Kafka, counts all topics of the request, even invalid ones, and refuses all if there are too many. */
@@ -212,9 +212,9 @@ export function deleteTopics(
 ): Decision<DeletedTopic[]> {
   const writer = new RecordWriter(state);
   const records: MetadataRecord[] = [];
-  const answer: DeletedTopic[] = [];
+  const response: DeletedTopic[] = [];
   const refuse = (name: string | null, topicId: string, message: string): void => {
-    answer.push({ name, topicId, error: new KafkaError('INVALID_REQUEST', message) });
+    response.push({ name, topicId, error: new KafkaError('INVALID_REQUEST', message) });
   };
   const names = splitByRepetition(
     topics.flatMap((reference) => ('name' in reference ? [reference] : [])),
@@ -230,8 +230,8 @@ export function deleteTopics(
   for (const reference of [...names.once, ...ids.once]) {
     const resolved = resolve(state, reference);
     if (!(resolved instanceof KafkaError)) found.push(resolved);
-    else if ('name' in reference) answer.push({ name: reference.name, topicId: ZERO_UUID, error: resolved });
-    else answer.push({ name: null, topicId: reference.topicId, error: resolved });
+    else if ('name' in reference) response.push({ name: reference.name, topicId: ZERO_UUID, error: resolved });
+    else response.push({ name: null, topicId: reference.topicId, error: resolved });
   }
   const distinct = splitByRepetition(found, ({ id }) => id);
   for (const id of distinct.repeated) {
@@ -243,12 +243,12 @@ export function deleteTopics(
       if (name === REMOTE_METADATA_TOPIC) checkNothingIsTiered(state);
       admit?.(partitions.size);
       records.push(writer.write('RemoveTopicRecord', { topicId: id }));
-      answer.push({ name, topicId: id, error: null });
+      response.push({ name, topicId: id, error: null });
     } catch (failure) {
-      answer.push({ name, topicId: id, error: toKafkaError(failure) });
+      response.push({ name, topicId: id, error: toKafkaError(failure) });
     }
   }
-  return { records, answer };
+  return { records, response };
 }
 
 /** Apache Kafka deletes the topic, and with it the only list of the remote segments. */
@@ -281,7 +281,7 @@ export function createPartitions(
   admit?: Admit,
 ): Decision<{ readonly name: string; readonly error: KafkaError | null }[]> {
   const records: MetadataRecord[] = [];
-  const answer: { readonly name: string; readonly error: KafkaError | null }[] = [];
+  const response: { readonly name: string; readonly error: KafkaError | null }[] = [];
   const directories = new DirectoryPlacement(state);
   const { once, repeated } = splitByRepetition(request.topics, (topic) => topic.name);
   checkAdditionalPartitions(state, once);
@@ -290,13 +290,14 @@ export function createPartitions(
       const added = morePartitions(state, ports, topic, directories);
       admit?.(added.length);
       records.push(...added);
-      answer.push({ name: topic.name, error: null });
+      response.push({ name: topic.name, error: null });
     } catch (failure) {
-      answer.push({ name: topic.name, error: toKafkaError(failure) });
+      response.push({ name: topic.name, error: toKafkaError(failure) });
     }
   }
-  for (const name of repeated) answer.push({ name, error: new KafkaError('INVALID_REQUEST', 'Duplicate topic name.') });
-  return { records: request.validateOnly ? [] : records, answer };
+  for (const name of repeated)
+    response.push({ name, error: new KafkaError('INVALID_REQUEST', 'Duplicate topic name.') });
+  return { records: request.validateOnly ? [] : records, response };
 }
 
 /** As `checkPartitionCount`, for topics that exist. */

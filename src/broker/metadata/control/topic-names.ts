@@ -1,7 +1,7 @@
 /** Checks topic names, with Kafka's error messages. */
 import { METADATA_TOPIC } from '../../raft/raft-log.ts';
 
-const LONGEST_NAME = 249;
+const MAX_NAME = 249;
 const LEGAL = /^[a-zA-Z0-9._-]+$/;
 const COLLIDING = /[._]/;
 
@@ -14,8 +14,8 @@ export function invalidTopicName(name: string): string | undefined {
 function reasonAgainst(name: string): string | undefined {
   if (name === '') return 'the empty string is not allowed';
   if (name === '.' || name === '..') return `'${name}' is not allowed`;
-  if (name.length > LONGEST_NAME) {
-    return `the length of '${name}' is longer than the max allowed length ${LONGEST_NAME}`;
+  if (name.length > MAX_NAME) {
+    return `the length of '${name}' is longer than the max allowed length ${MAX_NAME}`;
   }
   if (LEGAL.test(name)) return undefined;
   return `'${name}' contains one or more characters other than ASCII alphanumerics, '.', '_' and '-'`;

@@ -2,7 +2,7 @@
  * Decides which controllers vote, so that the quorum survives the loss of a machine wherever that is possible
  * (`samsa.auto.voters`, ADR 0061).
  */
-import { controllerCount, MOST_CONTROLLERS } from '../../config/cluster-size.ts';
+import { controllerCount, MAX_CONTROLLERS } from '../../config/cluster-size.ts';
 import type { ReplicaKey } from '../../raft/replica-key.ts';
 
 /** A controller's replica of the metadata log. A node that has lost its disk has two. */
@@ -40,7 +40,7 @@ export function nextVoterChange<Seat extends QuorumSeat>(
   if (replaced !== undefined) return { kind: 'remove', seat: replaced, reason: 'its node runs with a new directory' };
 
   const apart = onOwnMachines(byPreference(ready, leader));
-  const isSpread = apart.length === MOST_CONTROLLERS;
+  const isSpread = apart.length === MAX_CONTROLLERS;
   if (silent.length > 0) {
     // Without a replacement, a lost voter keeps its vote: if it returns, it can still save the quorum.
     if (!isSpread || silent.some(({ state }) => state === 'away')) return undefined;
@@ -76,5 +76,5 @@ function onOwnMachines<Seat extends QuorumSeat>(seats: readonly Seat[]): Seat[] 
       if (!isTaken) chosen.push(seat);
     }
   }
-  return chosen.slice(0, MOST_CONTROLLERS);
+  return chosen.slice(0, MAX_CONTROLLERS);
 }

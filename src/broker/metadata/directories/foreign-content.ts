@@ -18,7 +18,7 @@ const OF_FORMATTING: ReadonlySet<string> = new Set([
   METADATA_DIRECTORY,
   'bootstrap.checkpoint',
 ]);
-const MOST_NAMED = 3;
+const MAX_NAMED = 3;
 
 /**
  * Throws `DirectoryError` if a directory that no broker has formatted or used is not empty. Call it before anything is written, even
@@ -36,9 +36,9 @@ export function refuseForeignContent(
       paths.some((other) => (other + sep).startsWith(join(path, name) + sep));
     const foreign = unexpectedEntries(fs, path).filter((name) => !isOwn(name) && !leadsToAnother(name));
     if (foreign.length === 0) continue;
-    const more = foreign.length > MOST_NAMED ? ` and ${foreign.length - MOST_NAMED} more` : '';
+    const more = foreign.length > MAX_NAMED ? ` and ${foreign.length - MAX_NAMED} more` : '';
     throw new DirectoryError(
-      `refusing to format ${path}, which has content that is not a broker's: ${foreign.sort().slice(0, MOST_NAMED).join(', ')}${more}. ` +
+      `refusing to format ${path}, which has content that is not a broker's: ${foreign.sort().slice(0, MAX_NAMED).join(', ')}${more}. ` +
         `Nothing was changed. Set log.dirs and metadata.log.dir to empty or new directories, such as ${join(path, 'samsa-data')}`,
     );
   }

@@ -101,8 +101,8 @@ function scramRecords(upsertions: readonly ScramUpsertion[], levels: ReadonlyMap
   const state = makeImage({ ...fields, features: levels });
   // Call it for each credential, because a single request can change a user only once.
   return upsertions.flatMap((upsertion) => {
-    const { records, answer } = alterScramCredentials(state, { deletions: [], upsertions: [upsertion] });
-    const error = answer[0]?.error;
+    const { records, response } = alterScramCredentials(state, { deletions: [], upsertions: [upsertion] });
+    const error = response[0]?.error;
     if (error) throw new FeatureLevelError(`--add-scram for user "${upsertion.name}": ${error.message}`);
     return records.map(({ frame }) => frame);
   });

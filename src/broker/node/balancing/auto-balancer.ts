@@ -24,7 +24,7 @@ import { type Batch, batchIn, storeBatch } from './stored-batch.ts';
 /** Partitions that move at once. A lost broker is more urgent. */
 const BATCH_SIZE = { balance: 10, repair: 50 };
 /** A stored batch must fit into a config value, also with the longest names of topics. */
-const MOST_BATCH_CHARACTERS = 30_000;
+const MAX_BATCH_CHARACTERS = 30_000;
 /** A repair measures the traffic for no longer. */
 const SHORT_SAMPLE_MS = 3_000;
 const IDLE = 'has nothing to move';
@@ -234,7 +234,7 @@ export class AutoBalancer {
     for (let at = 0; at < moves.length && isValid(); ) {
       term.ending.signal.throwIfAborted();
       const next = moves.slice(at, at + BATCH_SIZE[kind]);
-      while (JSON.stringify(next).length > MOST_BATCH_CHARACTERS) next.pop();
+      while (JSON.stringify(next).length > MAX_BATCH_CHARACTERS) next.pop();
       const why = [...new Set(moves.slice(at).map(({ reason }) => REASONS[reason]))].join(', ');
       this.#tell(`has ${count(moves.length - at, 'move')} to do: ${kind === 'repair' ? 'a broker is lost' : why}`);
       for (const move of next) {

@@ -39,7 +39,7 @@ export class ActiveController {
     api: Api<Req, Res>,
     body: Encodable<Req>,
     timeoutMs: number,
-    isRefused: (answer: Decoded<Res>) => boolean = hasMoved,
+    isRefused: (response: Decoded<Res>) => boolean = hasMoved,
   ): Promise<Decoded<Res>> {
     const { activeController, nodes, clock } = this.#options;
     const deadlineMs = clock.monotonic() + timeoutMs;
@@ -49,8 +49,8 @@ export class ActiveController {
       if (controller !== undefined) {
         this.changed(controller.id);
         try {
-          const answer = await nodes.send(controller, api, body, connection);
-          if (!isRefused(answer)) return answer;
+          const response = await nodes.send(controller, api, body, connection);
+          if (!isRefused(response)) return response;
         } catch (failure) {
           if (!(failure instanceof ConnectionError)) throw failure;
         }
@@ -79,7 +79,7 @@ export class ActiveController {
 }
 
 /** A controller also resigns if its metadata log has failed, for instance because the disk is full. */
-function hasMoved(answer: object): boolean {
-  if (!('errorCode' in answer)) return false;
-  return answer.errorCode === ErrorCode.NOT_CONTROLLER || answer.errorCode === ErrorCode.KAFKA_STORAGE_ERROR;
+function hasMoved(response: object): boolean {
+  if (!('errorCode' in response)) return false;
+  return response.errorCode === ErrorCode.NOT_CONTROLLER || response.errorCode === ErrorCode.KAFKA_STORAGE_ERROR;
 }

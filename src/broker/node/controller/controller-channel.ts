@@ -89,18 +89,18 @@ export class ControllerChannel {
     context: ForwardedContext,
   ): Promise<Decoded<Res>> {
     const envelope = envelopeOf(api.request, request, context);
-    const answer = await this.#controller.send('forwarded', ENVELOPE, envelope, REQUEST_TIMEOUT_MS);
-    if (answer.errorCode === ErrorCode.UNSUPPORTED_VERSION) {
+    const response = await this.#controller.send('forwarded', ENVELOPE, envelope, REQUEST_TIMEOUT_MS);
+    if (response.errorCode === ErrorCode.UNSUPPORTED_VERSION) {
       // When the client connects again, it requests the supported versions again.
       throw new CloseConnection(`the active controller does not serve ${api.request.name} ${context.apiVersion}`);
     }
-    if (answer.errorCode !== ErrorCode.NONE || answer.responseData === null) {
+    if (response.errorCode !== ErrorCode.NONE || response.responseData === null) {
       // Errors of the envelope itself concern the brokers. The client would misunderstand them.
-      const cause = new KafkaError(errorName(answer.errorCode), 'the controller refused the envelope');
+      const cause = new KafkaError(errorName(response.errorCode), 'the controller refused the envelope');
       throw new KafkaError('UNKNOWN_SERVER_ERROR', `${api.request.name} could not be forwarded`, { cause });
     }
-    await this.#options.applied(answer.metadataOffset);
-    return decodeResponse(api.response, context.apiVersion, answer.responseData);
+    await this.#options.applied(response.metadataOffset);
+    return decodeResponse(api.response, context.apiVersion, response.responseData);
   }
 
   async registerBroker({
@@ -131,8 +131,8 @@ export class ControllerChannel {
         partitions: partitions.map(({ newIsr, ...partition }) => ({ ...partition, newIsrWithEpochs: newIsr })),
       })),
     };
-    const answer = await this.#ask('own', ALTER_PARTITION, request, Number.POSITIVE_INFINITY);
-    return answer.topics.map(({ topicId, partitions: altered }) => ({
+    const response = await this.#ask('own', ALTER_PARTITION, request, Number.POSITIVE_INFINITY);
+    return response.topics.map(({ topicId, partitions: altered }) => ({
       topicId,
       partitions: altered.map(({ partitionIndex, errorCode, leaderId: leader, ...partition }) => {
         const error = errorName(errorCode);
@@ -147,9 +147,9 @@ export class ControllerChannel {
       id: directoryId,
       topics: [{ topicId, partitions: [{ partitionIndex: partition }] }],
     }));
-    const answer = await this.#ask('own', ASSIGN_REPLICAS_TO_DIRS, { ...broker, directories }, REQUEST_TIMEOUT_MS);
+    const response = await this.#ask('own', ASSIGN_REPLICAS_TO_DIRS, { ...broker, directories }, REQUEST_TIMEOUT_MS);
     const errors = new Map<string, number>();
-    for (const { id, topics } of answer.directories) {
+    for (const { id, topics } of response.directories) {
       for (const { topicId, partitions } of topics) {
         for (const { partitionIndex, errorCode } of partitions)
           errors.set(`${id} ${topicId} ${partitionIndex}`, errorCode);
@@ -165,8 +165,8 @@ export class ControllerChannel {
 
   async allocateProducerIds(brokerId: number, brokerEpoch: number): Promise<ProducerIdBlock> {
     const request = { brokerId, brokerEpoch };
-    const answer = await this.#ask('own', ALLOCATE_PRODUCER_IDS, request, REQUEST_TIMEOUT_MS);
-    return { first: answer.producerIdStart, count: answer.producerIdLen };
+    const response = await this.#ask('own', ALLOCATE_PRODUCER_IDS, request, REQUEST_TIMEOUT_MS);
+    return { first: response.producerIdStart, count: response.producerIdLen };
   }
 
   /** Creates a topic that a client used before it existed. Resolves with the error, or null. */
@@ -207,11 +207,12 @@ export class ControllerChannel {
     body: Encodable<Req>,
     timeoutMs: number,
   ): Promise<Decoded<Res>> {
-    const answer = await this.#controller.send(connection, api, body, timeoutMs);
-    const errorCode = 'errorCode' in answer && typeof answer.errorCode === 'number' ? answer.errorCode : ErrorCode.NONE;
+    const response = await this.#controller.send(connection, api, body, timeoutMs);
+    const errorCode =
+      'errorCode' in response && typeof response.errorCode === 'number' ? response.errorCode : ErrorCode.NONE;
     const refused = refusal(errorCode, `the controller refused ${api[0].name}: ${errorName(errorCode)}`);
     if (refused !== null) throw refused;
-    return answer;
+    return response;
   }
 }
 

@@ -15,7 +15,7 @@ export interface ClientSample {
 }
 
 /** Series beyond a client's share are ignored, since any client could create any number. */
-const MOST_SERIES = 100_000;
+const MAX_SERIES = 100_000;
 const MAX_SERIES_BYTES = 128 * 1024 * 1024;
 
 export class ClientMetricTotals {
@@ -46,5 +46,5 @@ export class ClientMetricTotals {
 
 /** A series has its name and attributes twice: in its key and in its sample. The minimum limits their number. */
 function bytesOf(key: string): number {
-  return Math.max(4 * key.length, Math.ceil(MAX_SERIES_BYTES / MOST_SERIES));
+  return Math.max(4 * key.length, Math.ceil(MAX_SERIES_BYTES / MAX_SERIES));
 }

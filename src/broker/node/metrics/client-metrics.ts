@@ -28,14 +28,14 @@ import { ClientMetricTotals, type ClientSample } from './client-metric-totals.ts
 import type { decodeMetrics } from './otlp-metrics.ts';
 
 /** Kafka's limits and defaults. */
-const MOST_INSTANCES = 16_384;
+const MAX_INSTANCES = 16_384;
 const DEFAULT_INTERVAL_MS = 300_000;
 /** An instance is forgotten after this many intervals without a request, but not before the shortest silence. */
 const SILENT_INTERVALS = 3;
-const SHORTEST_SILENCE_MS = 60_000;
+const MIN_SILENCE_MS = 60_000;
 /** The maximum growth of a push by decompression, and the total size of stored pushes. */
-const MOST_EXPANSION = 16;
-const MOST_KEPT_BYTES = 64 * 1024 * 1024;
+const MAX_EXPANSION = 16;
+const MAX_KEPT_BYTES = 64 * 1024 * 1024;
 const LAST_COMPRESSION_TYPE = 4;
 
 interface Instance extends InstanceSubscription {
@@ -73,8 +73,8 @@ export class ClientMetrics {
   readonly #reported = new WeakSet<ClientMetricsSubscription>();
   /** The least recently heard of first. */
   readonly #instances = new Map<string, Instance>();
-  readonly #slots = new FairPool(MOST_INSTANCES);
-  readonly #keptBytes = new FairPool(MOST_KEPT_BYTES);
+  readonly #slots = new FairPool(MAX_INSTANCES);
+  readonly #keptBytes = new FairPool(MAX_KEPT_BYTES);
   readonly #totals = new ClientMetricTotals();
   #decode: typeof decodeMetrics | undefined;
 
@@ -142,7 +142,7 @@ export class ClientMetrics {
     // Its connection may have closed meanwhile. Nothing would release the memory then.
     if (push.metrics.length === 0 || this.#instances.get(id) !== instance) return;
     try {
-      const maxBytes = this.maxBytes * MOST_EXPANSION;
+      const maxBytes = this.maxBytes * MAX_EXPANSION;
       const metrics = decompress(compressionType(push.compressionType), push.metrics, { maxBytes });
       if (this.#decode !== undefined) this.#totals.add(id, instance.owner, this.#decode(metrics));
       this.#keep(instance, metrics);
@@ -200,12 +200,12 @@ export class ClientMetrics {
     const nowMs = this.#options.clock.monotonic();
     for (const [oldest, { heardMs, pushIntervalMs }] of this.#instances) {
       if (oldest === id) continue;
-      if (nowMs - heardMs < Math.max(pushIntervalMs * SILENT_INTERVALS, SHORTEST_SILENCE_MS)) break;
+      if (nowMs - heardMs < Math.max(pushIntervalMs * SILENT_INTERVALS, MIN_SILENCE_MS)) break;
       this.#forget(oldest);
     }
     const known = this.#instances.get(id);
     if (known === undefined && !this.#slots.tryTake(client.poolClient)) {
-      const message = `this client has used up its share of the broker's ${MOST_INSTANCES} telemetry instances`;
+      const message = `this client has used up its share of the broker's ${MAX_INSTANCES} telemetry instances`;
       throw new KafkaError('THROTTLING_QUOTA_EXCEEDED', message);
     }
     this.#instances.delete(id);

@@ -18,13 +18,13 @@ export interface Measured {
 }
 
 /** A small push could contain millions of points. */
-const MOST_POINTS = 20_000;
+const MAX_POINTS = 20_000;
 /**
  * Limits for the number of attributes, and for the length of name and attributes. The attributes of a resource are
  * repeated for each of its points.
  */
-const MOST_ATTRIBUTES = 32;
-const LONGEST_TEXT = 2048;
+const MAX_ATTRIBUTES = 32;
+const MAX_TEXT = 2048;
 const DELTA = 1;
 /** The fields of a metric that contain data. */
 const GAUGE = 5;
@@ -50,7 +50,7 @@ export function decodeMetrics(bytes: Buffer): Measured[] {
 
 class MetricsDecoder {
   readonly measured: Measured[] = [];
-  #left = MOST_POINTS;
+  #left = MAX_POINTS;
 
   /** ResourceMetrics. */
   resource(reader: PbfReader): void {
@@ -106,7 +106,7 @@ class MetricsDecoder {
 
   #count(): void {
     this.#left--;
-    if (this.#left < 0) throw new Error(`a push contains more than ${MOST_POINTS} metrics and points`);
+    if (this.#left < 0) throw new Error(`a push contains more than ${MAX_POINTS} metrics and points`);
   }
 }
 
@@ -126,17 +126,17 @@ function attribute(reader: PbfReader, attributes: Attributes): void {
     { key: '', value: '' },
   );
   attributes.set(read.key, read.value);
-  if (attributes.size > MOST_ATTRIBUTES) {
-    throw new Error(`a resource or point of a push has more than ${MOST_ATTRIBUTES} attributes`);
+  if (attributes.size > MAX_ATTRIBUTES) {
+    throw new Error(`a resource or point of a push has more than ${MAX_ATTRIBUTES} attributes`);
   }
 }
 
 function checkLength(name: string, attributes: Attributes): void {
   let length = name.length;
   for (const [key, value] of attributes) length += key.length + value.length;
-  if (length > LONGEST_TEXT) {
+  if (length > MAX_TEXT) {
     throw new Error(
-      `name and attributes of a pushed metric have ${length} characters; at most ${LONGEST_TEXT} are allowed`,
+      `name and attributes of a pushed metric have ${length} characters; at most ${MAX_TEXT} are allowed`,
     );
   }
 }

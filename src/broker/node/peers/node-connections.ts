@@ -3,7 +3,7 @@
  * certificate this node shows, and how it logs in. The settings are Kafka's.
  */
 import { KafkaError } from '../../../../protocol/errors.ts';
-import { certificateAdvice, isCertificateError, systemCode, whatAnswered } from '../../../client/advice.ts';
+import { certificateAdvice, identifyProtocol, isCertificateError, systemCode } from '../../../client/advice.ts';
 import { BrokerConnection, type ClientPorts, type ConnectionConfig } from '../../../client/broker-connection.ts';
 import {
   type Address,
@@ -202,8 +202,8 @@ function adviceFor(
   if (isCertificateError(failure)) return certificateAdvice(failure, address);
   if (!(failure instanceof ConnectionError) || NETWORK_CODE.test(systemCode(failure) ?? '')) return undefined;
   // A node that is silent has closed nothing, and its log has no reason.
-  if (failure.isConnectTimeout || failure.isUnanswered) return undefined;
-  if (failure.received !== undefined) return whatAnswered(failure);
+  if (failure.isConnectTimeout || failure.isWithoutResponse) return undefined;
+  if (failure.received !== undefined) return identifyProtocol(failure);
   if (protocol === 'PLAINTEXT') return undefined;
   return (
     `it closed the connection. Its log has the reason. Usually it does not trust this node's certificate ` +

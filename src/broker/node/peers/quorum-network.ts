@@ -33,12 +33,12 @@ export class QuorumNetwork implements RaftNetwork {
   async send<A extends RaftApi>(peer: Peer, api: A, request: RequestOf<A>): Promise<ResponseOf<A>> {
     const exchange = exchanges[api];
     try {
-      const answer = await this.#nodes.send(
+      const response = await this.#nodes.send(
         this.#reachable(peer),
         [exchange.request, exchange.response],
         exchange.encode(request),
       );
-      return exchange.decode(answer, this.#listenerName);
+      return exchange.decode(response, this.#listenerName);
     } catch (failure) {
       if (!(failure instanceof ConnectionError)) throw toKafkaError(failure);
       if (failure.isRefused) throw new NodeDownError(failure.message, { cause: failure });

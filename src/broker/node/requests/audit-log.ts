@@ -27,8 +27,8 @@ const NAMING_FIELDS: ReadonlySet<string> = new Set([
 /** Takes about half a millisecond. */
 const VALUES_PER_STEP = 2000;
 /** Limits for what a client can make the broker write. */
-const MOST_NAMES = 50;
-const MOST_NAME_CHARS = 255;
+const MAX_NAMES = 50;
+const MAX_NAME_CHARS = 255;
 
 export class AuditLog {
   readonly #logger: Logger;
@@ -48,19 +48,19 @@ export class AuditLog {
    * @param answer null if the connection is closed instead
    * @param isChange whether this node has served an administrative request
    */
-  *answered(
+  *responded(
     handler: Pick<Handler, 'request'>,
     request: object,
     context: RequestContext,
-    answer: object | null,
+    response: object | null,
     isChange: boolean,
   ): Generator<undefined, void> {
     const decisions = context.decisions ?? [];
     const refusals = decisions.filter(({ isAllowed }) => !isAllowed);
     if (!isChange && refusals.length === 0) return;
-    const errors = yield* errorsIn(answer);
+    const errors = yield* errorsIn(response);
     const isRefused =
-      refusals.length > 0 && (answer === null || errors.some((error) => error.endsWith('_AUTHORIZATION_FAILED')));
+      refusals.length > 0 && (response === null || errors.some((error) => error.endsWith('_AUTHORIZATION_FAILED')));
     if (!isRefused && !isChange) return;
     const api = apiName(handler.request.name);
     const { clientId, listenerName: listener } = context;
@@ -119,12 +119,12 @@ function nameOf(codes: Readonly<Record<string, number>>, code: number): string |
 }
 
 function cut(text: string): string {
-  return text.slice(0, MOST_NAME_CHARS);
+  return text.slice(0, MAX_NAME_CHARS);
 }
 
-function* errorsIn(answer: object | null): Generator<undefined, ErrorName[]> {
+function* errorsIn(response: object | null): Generator<undefined, ErrorName[]> {
   const codes = new Set<number>();
-  yield* forEachField(answer, (field, value) => {
+  yield* forEachField(response, (field, value) => {
     if (typeof value === 'number' && /^errorCode$|ErrorCode$/.test(field) && field !== 'topicConfigErrorCode')
       codes.add(value);
   });
@@ -135,7 +135,7 @@ function* errorsIn(answer: object | null): Generator<undefined, ErrorName[]> {
 function* namesIn(request: object): Generator<undefined, string[]> {
   const names = new Set<string>();
   yield* forEachField(request, (field, value) => {
-    if (NAMING_FIELDS.has(field) && value !== null && names.size < MOST_NAMES) names.add(cut(String(value)));
+    if (NAMING_FIELDS.has(field) && value !== null && names.size < MAX_NAMES) names.add(cut(String(value)));
   });
   return [...names];
 }

@@ -1,4 +1,4 @@
-import type { AnswerTurn, Connection, FrameHandler } from '../../../common/net/connection.ts';
+import type { Connection, FrameHandler, ResponseTurn } from '../../../common/net/connection.ts';
 
 /** Returns undefined for requests that have to wait. */
 export type EarlyHandler = (...request: Parameters<FrameHandler>) => ReturnType<FrameHandler> | undefined;
@@ -17,10 +17,10 @@ export class DeferredDispatcher {
     });
   }
 
-  dispatch(frame: Buffer, connection: Connection, turn: AnswerTurn): ReturnType<FrameHandler> {
+  dispatch(frame: Buffer, connection: Connection, turn: ResponseTurn): ReturnType<FrameHandler> {
     if (this.#dispatch !== undefined) return this.#dispatch(frame, connection, turn);
-    const answer = this.early?.(frame, connection, turn);
-    if (answer !== undefined) return answer;
+    const response = this.early?.(frame, connection, turn);
+    if (response !== undefined) return response;
     return this.#ready.then(() => this.#dispatch!(frame, connection, turn));
   }
 

@@ -8,7 +8,7 @@ import type { MessagePart } from '../../../../protocol/wire/message-part.ts';
 import { NameCache } from '../../../../protocol/wire/name-cache.ts';
 import { Reader } from '../../../../protocol/wire/reader.ts';
 import { Writer } from '../../../../protocol/wire/writer.ts';
-import type { AnswerTurn, Connection, FrameAnswer, FrameHandler } from '../../../common/net/connection.ts';
+import type { Connection, FrameHandler, FrameResponse, ResponseTurn } from '../../../common/net/connection.ts';
 import type { BrokerContext, ServedApi, ServingContext } from '../../handlers/context.ts';
 import { CloseConnection, type Handler } from '../../handlers/handler.ts';
 import { contextWithin, type RequestContext } from '../../handlers/request-context.ts';
@@ -94,7 +94,7 @@ export class Dispatcher<Context extends ServingContext> {
    * Must be called in order of arrival. Throws or rejects to close the connection. With a `failure` the request is not
    * served but answered with that error.
    */
-  dispatch(frame: Buffer, connection: Connection, turn: AnswerTurn, failure?: KafkaError): ReturnType<FrameHandler> {
+  dispatch(frame: Buffer, connection: Connection, turn: ResponseTurn, failure?: KafkaError): ReturnType<FrameHandler> {
     const apiKey = frame.length >= 2 ? frame.readInt16BE(0) : -1;
     const served = this.#byKey[apiKey];
     if (served === undefined) throw new CloseConnection(`request with API key ${apiKey}, which is not served here`);
@@ -123,7 +123,7 @@ export class Dispatcher<Context extends ServingContext> {
     elements: number,
     frame: Buffer,
     connection: Connection,
-    turn: AnswerTurn,
+    turn: ResponseTurn,
     failure: KafkaError | undefined,
   ): ReturnType<FrameHandler> {
     const { handler, stats } = served;
@@ -138,7 +138,7 @@ export class Dispatcher<Context extends ServingContext> {
     if (this.#intercept === undefined) return running.serve();
     const afterwards: Intercepted['afterwards'] = [];
     const serve = (): ReturnType<FrameHandler> =>
-      afterwards.length === 0 ? running.serve() : answerAfter(running, afterwards);
+      afterwards.length === 0 ? running.serve() : respondAfter(running, afterwards);
     try {
       const held = this.#intercept({ handler, request, context, broker: this.#broker, afterwards });
       if (held === undefined) return serve();
@@ -155,9 +155,9 @@ export class Dispatcher<Context extends ServingContext> {
     body: Reader,
     mayBeHuge: boolean,
     connection: Connection,
-    turn: AnswerTurn,
+    turn: ResponseTurn,
     failure: KafkaError | undefined,
-  ): Promise<FrameAnswer> {
+  ): Promise<FrameResponse> {
     const leaveLine = mayBeHuge ? await this.#joinLine(turn) : () => {};
     try {
       const { request, elements } = await this.#decodeLarge(served, header, body);
@@ -171,7 +171,7 @@ export class Dispatcher<Context extends ServingContext> {
   }
 
   /** Resolves when the earlier huge requests were answered. Call the result to let the next one begin. */
-  async #joinLine(turn: AnswerTurn): Promise<() => void> {
+  async #joinLine(turn: ResponseTurn): Promise<() => void> {
     // Other requests do not wait for a client that does not read its earlier answers.
     await turn.comes();
     const earlier = this.#lastHuge;
@@ -249,7 +249,7 @@ export class Dispatcher<Context extends ServingContext> {
   /**
    * KIP-511: answers with version 0, an error, and the supported versions of ApiVersions, so that the client can retry.
    */
-  #unsupportedApiVersions(correlationId: number, failure: KafkaError | undefined): FrameAnswer {
+  #unsupportedApiVersions(correlationId: number, failure: KafkaError | undefined): FrameResponse {
     const { apiKey, versions } = apiVersionsResponse;
     const { low, high } = versionRange(versions);
     const apiKeys = failure === undefined ? [{ apiKey, minVersion: low, maxVersion: high }] : [];
@@ -262,15 +262,15 @@ export class Dispatcher<Context extends ServingContext> {
 }
 
 /** Serves the request, and answers it after the steps in `afterwards`. */
-async function answerAfter<Context extends ServingContext>(
+async function respondAfter<Context extends ServingContext>(
   running: RunningRequest<Context>,
   afterwards: Intercepted['afterwards'],
-): Promise<FrameAnswer> {
-  const answer = await running.serve();
+): Promise<FrameResponse> {
+  const response = await running.serve();
   try {
     for (const step of afterwards) await step();
   } catch (failure) {
     return running.failed(failure);
   }
-  return answer;
+  return response;
 }

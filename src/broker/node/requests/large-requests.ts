@@ -11,19 +11,19 @@ import type { RequestContext } from '../../handlers/request-context.ts';
 import { isForController } from '../../handlers/table.ts';
 
 type Request = Parameters<Handler['handle']>[0];
-type Answer = object | null;
+type HandlerResponse = object | null;
 
 /** Requests with more array elements are served in slices. */
 export const SMALL_REQUEST_ELEMENTS = 2_000;
 /** Answers with more array elements are encoded in slices. The others take less than a millisecond. */
-export const SMALL_ANSWER_ELEMENTS = 10_000;
+export const SMALL_RESPONSE_ELEMENTS = 10_000;
 /**
  * More elements are refused if the request changes the cluster's metadata. Kafka refuses changes that need more than
  * 10,000 records.
  */
-const MOST_ELEMENTS_OF_CHANGES = 50_000;
+const MAX_ELEMENTS_OF_CHANGES = 50_000;
 /** More elements are refused if the request cannot be divided. */
-const MOST_ELEMENTS_UNDIVIDED = 100_000;
+const MAX_ELEMENTS_UNDIVIDED = 100_000;
 /** The entries of a piece. Each takes a few microseconds at most. */
 const PIECE_ENTRIES = 500;
 
@@ -35,7 +35,7 @@ export async function handleLarge<Context extends ServingContext>(
   slices: Slices,
   context: RequestContext,
   broker: Context,
-): Promise<Answer> {
+): Promise<HandlerResponse> {
   const pieces = handler.pieces?.filter(({ entries }) => arrayIn(request, entries[0]!).length > 0) ?? [];
   const isDivided = pieces.length > 0 && elements >= (pieces[0]?.fromElements ?? 0);
   const refusal = refusalOf(handler, elements, isDivided);
@@ -44,28 +44,28 @@ export async function handleLarge<Context extends ServingContext>(
     return handler.handle(request, context, broker);
   }
   const withoutEntries = Object.fromEntries(pieces.map(({ entries }) => [entries[0], []]));
-  let joined: Answer = null;
+  let joined: HandlerResponse = null;
   for (const each of pieces) {
     const [field, ...inner] = each.entries;
     for (const piece of divide(arrayIn(request, field!), inner)) {
       if (slices.isOver) await slices.pause();
       const part = { ...request, ...withoutEntries, [field!]: piece.entries };
       const asked = each.prepare?.(part, piece.size / elements) ?? part;
-      const answer =
+      const response =
         refusal === undefined
-          ? await answerOf(handler, asked, context, broker)
+          ? await responseOf(handler, asked, context, broker)
           : handler.failed(asked, refusal, context);
       // Without entries, the error concerns the whole request.
-      if (answer !== null && !(each.answers[0]! in answer)) return answer;
-      joined = joined === null || answer === null ? answer : join(joined, answer, each, piece.depth);
+      if (response !== null && !(each.responses[0]! in response)) return response;
+      joined = joined === null || response === null ? response : join(joined, response, each, piece.depth);
     }
   }
   return joined;
 }
 
 function refusalOf(handler: Pick<Handler, 'forwarding'>, elements: number, isDivided: boolean): KafkaError | undefined {
-  const mostUndivided = isDivided ? Number.POSITIVE_INFINITY : MOST_ELEMENTS_UNDIVIDED;
-  const most = isForController(handler) ? MOST_ELEMENTS_OF_CHANGES : mostUndivided;
+  const maxUndivided = isDivided ? Number.POSITIVE_INFINITY : MAX_ELEMENTS_UNDIVIDED;
+  const most = isForController(handler) ? MAX_ELEMENTS_OF_CHANGES : maxUndivided;
   if (elements <= most) return undefined;
   return new KafkaError(
     'POLICY_VIOLATION',
@@ -74,12 +74,12 @@ function refusalOf(handler: Pick<Handler, 'forwarding'>, elements: number, isDiv
 }
 
 /** Earlier pieces may have taken effect, so a failure is the answer of its piece only. */
-async function answerOf<Context extends ServingContext>(
+async function responseOf<Context extends ServingContext>(
   handler: Handler<Message, Message, Context>,
   request: Request,
   context: RequestContext,
   broker: Context,
-): Promise<Answer> {
+): Promise<HandlerResponse> {
   try {
     return await handler.handle(request, context, broker);
   } catch (failure) {
@@ -133,17 +133,17 @@ function sizeOf(entry: unknown, [field, ...rest]: Pieces['entries']): number {
   );
 }
 
-/** Adds the entries of `answer` to those of `joined`. An error of a continued entry concerns all of it. */
-function join(joined: object, answer: object, { answers: [field, ...inner] }: Pieces, depth: number): object {
-  append(arrayIn(joined, field!), arrayIn(answer, field!), inner, depth);
+/** Adds the entries of `response` to those of `joined`. An error of a continued entry concerns all of it. */
+function join(joined: object, response: object, { responses: [field, ...inner] }: Pieces, depth: number): object {
+  append(arrayIn(joined, field!), arrayIn(response, field!), inner, depth);
   // The addresses of leaders, in answers to Produce and Fetch.
   const endpoints = arrayIn(joined, 'nodeEndpoints');
   const known = new Set(endpoints.map((each) => Object(each).nodeId));
-  endpoints.push(...arrayIn(answer, 'nodeEndpoints').filter((each) => !known.has(Object(each).nodeId)));
+  endpoints.push(...arrayIn(response, 'nodeEndpoints').filter((each) => !known.has(Object(each).nodeId)));
   return joined;
 }
 
-function append(to: unknown[], more: readonly unknown[], [field, ...rest]: Pieces['answers'], depth: number): void {
+function append(to: unknown[], more: readonly unknown[], [field, ...rest]: Pieces['responses'], depth: number): void {
   const continues = depth > 0 && field !== undefined && to.length > 0;
   if (continues) {
     if ((Object(more[0]).errorCode ?? ErrorCode.NONE) !== ErrorCode.NONE) to[to.length - 1] = more[0];

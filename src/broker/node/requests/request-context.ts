@@ -1,7 +1,7 @@
 /** Creates the context of a request from its connection. */
 
 import type { RequestHeader } from '../../../../protocol/headers.ts';
-import type { AnswerTurn, Connection } from '../../../common/net/connection.ts';
+import type { Connection, ResponseTurn } from '../../../common/net/connection.ts';
 import type { ClientSession, RequestContext } from '../../handlers/request-context.ts';
 import { type Principal, principalName } from '../../security/principal.ts';
 import type { RequestQuota } from '../../security/quotas/request-quota.ts';
@@ -59,12 +59,12 @@ export class ConnectionRequestContext implements RequestContext {
   workedSinceMs: number;
   readonly #stats: RequestStats;
   readonly #connection: Connection;
-  readonly #turn: AnswerTurn;
+  readonly #turn: ResponseTurn;
 
   constructor(
     { apiVersion, correlationId, clientId }: RequestHeader,
     connection: Connection,
-    turn: AnswerTurn,
+    turn: ResponseTurn,
     stats: RequestStats,
     principalOf: PrincipalOf,
   ) {
@@ -93,11 +93,11 @@ export class ConnectionRequestContext implements RequestContext {
     return this.#connection.onClose(callback);
   }
 
-  answerTurn(): boolean | Promise<boolean> {
+  responseTurn(): boolean | Promise<boolean> {
     return this.#turn.comes();
   }
 
-  /** See `AnswerTurn.pause`. */
+  /** See `ResponseTurn.pause`. */
   pause(ms: number): void {
     this.#turn.pause(ms);
   }
@@ -106,7 +106,7 @@ export class ConnectionRequestContext implements RequestContext {
     this.workedSinceMs = this.#stats.now();
   }
 
-  onAnswerSent(callback: () => void): void {
+  onResponseSent(callback: () => void): void {
     this.#turn.onSent(callback);
   }
 }

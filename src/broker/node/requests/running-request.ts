@@ -9,23 +9,23 @@ import type { Reader } from '../../../../protocol/wire/reader.ts';
 import { Writer } from '../../../../protocol/wire/writer.ts';
 import { type Slices, TURN_MS } from '../../../common/async/scheduler.ts';
 import { isPromise } from '../../../common/async/sync-promise.ts';
-import type { FrameAnswer, FrameHandler } from '../../../common/net/connection.ts';
+import type { FrameHandler, FrameResponse } from '../../../common/net/connection.ts';
 import { isOnlyForNodes, refusal } from '../../handlers/access/access.ts';
 import type { ServingContext } from '../../handlers/context.ts';
 import { CloseConnection, type Handler } from '../../handlers/handler.ts';
 import type { RequestContext } from '../../handlers/request-context.ts';
 import type { ApiStats, RequestStats } from '../metrics/request-stats.ts';
-import { handleLarge, SMALL_ANSWER_ELEMENTS, SMALL_REQUEST_ELEMENTS } from './large-requests.ts';
+import { handleLarge, SMALL_REQUEST_ELEMENTS, SMALL_RESPONSE_ELEMENTS } from './large-requests.ts';
 
 export type Request = Parameters<Handler['handle']>[0];
 
 /** Initial memory for an API's first answer. It grows if necessary. */
-const FIRST_ANSWER_BYTES = 128;
+const FIRST_RESPONSE_BYTES = 128;
 /**
  * Later answers begin with the size of the previous one, up to this limit, since a client's answers are usually
  * similar.
  */
-const MOST_ANSWER_BYTES = 1024;
+const MAX_RESPONSE_BYTES = 1024;
 
 /** An API as served by a listener. */
 export class Served<Context extends ServingContext> {
@@ -35,7 +35,7 @@ export class Served<Context extends ServingContext> {
   /** Codecs by version. This is faster than the lookup in `codec`. */
   readonly #requests: (Codec | undefined)[] = [];
   readonly #responses: (Codec | undefined)[] = [];
-  #answerBytes = FIRST_ANSWER_BYTES;
+  #responseBytes = FIRST_RESPONSE_BYTES;
 
   constructor(handler: Handler<Message, Message, Context>, versions: VersionRange, stats: ApiStats) {
     this.handler = handler;
@@ -61,8 +61,8 @@ export class Served<Context extends ServingContext> {
   /** Undefined if the answer has too many elements to be encoded at once. */
   encode(value: object, version: number, correlationId: number): MessagePart[] | undefined {
     const { response } = this.handler;
-    const writer = new Writer(this.#answerBytes);
-    writer.elementsLeft = SMALL_ANSWER_ELEMENTS;
+    const writer = new Writer(this.#responseBytes);
+    writer.elementsLeft = SMALL_RESPONSE_ELEMENTS;
     encodeResponseHeader(response, version, correlationId, writer);
     try {
       codecOf(response, version, this.#responses).encode(value, writer);
@@ -71,7 +71,7 @@ export class Served<Context extends ServingContext> {
       throw error;
     }
     const parts = writer.parts();
-    this.#answerBytes = Math.min(parts[0]!.length, MOST_ANSWER_BYTES);
+    this.#responseBytes = Math.min(parts[0]!.length, MAX_RESPONSE_BYTES);
     return parts;
   }
 
@@ -124,9 +124,9 @@ export class RunningRequest<Context extends ServingContext> {
   /** Throws or rejects to close the connection. */
   serve(): ReturnType<FrameHandler> {
     try {
-      const answer = this.handle();
-      if (!isPromise(answer)) return this.encode(answer);
-      return answer.then(
+      const response = this.handle();
+      if (!isPromise(response)) return this.encode(response);
+      return response.then(
         (value) => this.#handled(value),
         (failure) => this.failed(failure),
       );
@@ -161,13 +161,13 @@ export class RunningRequest<Context extends ServingContext> {
   }
 
   /** The handler has finished, so the frame is no longer needed. */
-  #handled(value: object | null): FrameAnswer | Promise<FrameAnswer> {
+  #handled(value: object | null): FrameResponse | Promise<FrameResponse> {
     if (this.#served.handler.releasesFrame) this.#broker.buffers.release(this.#frame);
     return this.encode(value);
   }
 
   /** Returns a promise for an answer with thousands of elements. */
-  encode(value: object | null): FrameAnswer | Promise<FrameAnswer> {
+  encode(value: object | null): FrameResponse | Promise<FrameResponse> {
     const { startedMs, workedSinceMs } = this.#context;
     // Not a number if times are not measured, or were not when the request began.
     const nowMs = this.#stats.now();
@@ -176,18 +176,18 @@ export class RunningRequest<Context extends ServingContext> {
     return auditing === undefined ? this.#finish(value) : auditing.then(() => this.#finish(value));
   }
 
-  #finish(value: object | null): FrameAnswer | Promise<FrameAnswer> {
+  #finish(value: object | null): FrameResponse | Promise<FrameResponse> {
     if (value === null) return null;
     const { quota } = this.#context;
     if (quota === null) return this.#encode(value);
     quota.resume();
     // Messages without the field ignore it.
-    const answer = this.#encode({ ...value, throttleTimeMs: quota.finish(Object(value).throttleTimeMs ?? 0) });
+    const response = this.#encode({ ...value, throttleTimeMs: quota.finish(Object(value).throttleTimeMs ?? 0) });
     quota.suspend();
-    return answer;
+    return response;
   }
 
-  #encode(value: object): FrameAnswer | Promise<FrameAnswer> {
+  #encode(value: object): FrameResponse | Promise<FrameResponse> {
     const { apiVersion, correlationId } = this.#header;
     return (
       this.#served.encode(value, apiVersion, correlationId) ??
@@ -196,7 +196,7 @@ export class RunningRequest<Context extends ServingContext> {
   }
 
   /** Returns a promise if the request or its answer is searched in slices. */
-  #audit(answer: object | null): Promise<void> | undefined {
+  #audit(response: object | null): Promise<void> | undefined {
     const { handler } = this.#served;
     // A change is logged once: by the controller, unless the broker has a part in it.
     const isElsewhere =
@@ -204,7 +204,7 @@ export class RunningRequest<Context extends ServingContext> {
         ? handler.forwarding === 'always'
         : handler.forwarding === 'byHandler' && this.#context.isForwarded;
     const isChange = handler.isAdministrative === true && !isElsewhere && Object(this.#request).validateOnly !== true;
-    const steps = this.#broker.audit?.answered(handler, this.#request, this.#context, answer, isChange);
+    const steps = this.#broker.audit?.responded(handler, this.#request, this.#context, response, isChange);
     return steps === undefined || steps.next().done ? undefined : this.#slices().run(steps);
   }
 
@@ -216,19 +216,19 @@ export class RunningRequest<Context extends ServingContext> {
   }
 
   /** The handler's answer to a failure of the whole request. Rethrows errors that close the connection. */
-  failed(failure: unknown): FrameAnswer | Promise<FrameAnswer> {
-    let answer: object | null;
+  failed(failure: unknown): FrameResponse | Promise<FrameResponse> {
+    let response: object | null;
     try {
-      answer = this.#answerTo(failure);
+      response = this.#responseTo(failure);
     } catch (closing) {
       if (this.#context.decisions !== null) void this.#audit(null);
       throw closing;
     }
-    return this.encode(answer);
+    return this.encode(response);
   }
 
   /** Throws if the connection must be closed instead. */
-  #answerTo(failure: unknown): object | null {
+  #responseTo(failure: unknown): object | null {
     if (failure instanceof CloseConnection) throw failure;
     const { handler, stats } = this.#served;
     const error = toKafkaError(failure);

@@ -8,7 +8,7 @@ import { apiVersionsRequest } from '../../../../protocol/schema/18-api-versions.
 import { saslAuthenticateRequest } from '../../../../protocol/schema/36-sasl-authenticate.ts';
 import { isPromise } from '../../../common/async/sync-promise.ts';
 import { FairPool } from '../../../common/collections/fair-pool.ts';
-import type { AnswerTurn, Connection, FrameAnswer, FrameHandler } from '../../../common/net/connection.ts';
+import type { Connection, FrameHandler, FrameResponse, ResponseTurn } from '../../../common/net/connection.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import { networkOf } from '../../../common/platform/network/ip-address.ts';
@@ -99,7 +99,7 @@ export class SaslListener {
   }
 
   /** Replaces the dispatcher's function. */
-  dispatch(frame: Buffer, connection: Connection, turn: AnswerTurn): ReturnType<FrameHandler> {
+  dispatch(frame: Buffer, connection: Connection, turn: ResponseTurn): ReturnType<FrameHandler> {
     const session = this.#sessions.get(connection) ?? this.#begin(connection);
     if (session.isComplete) {
       const isHandshake = incomingOf(frame) === 'SaslHandshake';
@@ -137,7 +137,7 @@ export class SaslListener {
     session: SaslSession,
     frame: Buffer,
     connection: Connection,
-    turn: AnswerTurn,
+    turn: ResponseTurn,
   ): ReturnType<FrameHandler> {
     if (session.state === 'AUTHENTICATE' && this.#isThrottled(connection)) {
       return this.#postponed(session, frame, connection, turn);
@@ -148,8 +148,8 @@ export class SaslListener {
         return this.#settled(session, connection, turn, this.#options.dispatcher.dispatch(frame, connection, turn));
       case 'refuse': {
         const failure = new KafkaError('ILLEGAL_SASL_STATE', session.failure ?? '');
-        const answer = this.#options.dispatcher.dispatch(frame, connection, turn, failure);
-        return this.#settled(session, connection, turn, answer);
+        const response = this.#options.dispatcher.dispatch(frame, connection, turn, failure);
+        return this.#settled(session, connection, turn, response);
       }
       case 'fail':
         return this.#failed(session, connection, turn, null);
@@ -170,8 +170,8 @@ export class SaslListener {
     session: SaslSession,
     frame: Buffer,
     connection: Connection,
-    turn: AnswerTurn,
-  ): Promise<FrameAnswer> {
+    turn: ResponseTurn,
+  ): Promise<FrameResponse> {
     const { clock, failureDelayMs } = this.#options;
     turn.holdNext();
     do {
@@ -181,8 +181,8 @@ export class SaslListener {
     return this.#authenticate(session, frame, connection, turn);
   }
 
-  #rawToken(session: SaslSession, token: Buffer, connection: Connection, turn: AnswerTurn): ReturnType<FrameHandler> {
-    const frameOf = (challenge: Buffer | null): FrameAnswer => (challenge === null ? null : [challenge]);
+  #rawToken(session: SaslSession, token: Buffer, connection: Connection, turn: ResponseTurn): ReturnType<FrameHandler> {
+    const frameOf = (challenge: Buffer | null): FrameResponse => (challenge === null ? null : [challenge]);
     const challenge = session.rawToken(token);
     return this.#settled(
       session,
@@ -196,26 +196,31 @@ export class SaslListener {
   #settled(
     session: SaslSession,
     connection: Connection,
-    turn: AnswerTurn,
-    answer: ReturnType<FrameHandler>,
-  ): Promise<FrameAnswer> | FrameAnswer {
-    if (isPromise(answer)) return this.#held(session, connection, turn, answer);
-    return session.failure === null ? answer : this.#failed(session, connection, turn, answer);
+    turn: ResponseTurn,
+    response: ReturnType<FrameHandler>,
+  ): Promise<FrameResponse> | FrameResponse {
+    if (isPromise(response)) return this.#held(session, connection, turn, response);
+    return session.failure === null ? response : this.#failed(session, connection, turn, response);
   }
 
   /** The check of a token takes time, and so may a fault in a test. The next frame depends on the result. */
   async #held(
     session: SaslSession,
     connection: Connection,
-    turn: AnswerTurn,
-    answer: ReturnType<FrameHandler>,
-  ): Promise<FrameAnswer> {
+    turn: ResponseTurn,
+    response: ReturnType<FrameHandler>,
+  ): Promise<FrameResponse> {
     turn.holdNext();
-    return this.#settled(session, connection, turn, await answer);
+    return this.#settled(session, connection, turn, await response);
   }
 
   /** After a failed login the client waits for the answer and must connect again, which slows down guessing. */
-  #failed(session: SaslSession, connection: Connection, turn: AnswerTurn, answer: FrameAnswer): Promise<FrameAnswer> {
+  #failed(
+    session: SaslSession,
+    connection: Connection,
+    turn: ResponseTurn,
+    response: FrameResponse,
+  ): Promise<FrameResponse> {
     const { clock, failureDelayMs, logger } = this.#options;
     this.#countFailure(session);
     const reason = `SASL authentication failed: ${session.failure}`;
@@ -225,14 +230,14 @@ export class SaslListener {
       clock.after(failureDelayMs, () => {
         this.#delayedFailures.release(network);
         // A closed connection would not log the reason.
-        if (answer === null && !connection.isClosed) {
+        if (response === null && !connection.isClosed) {
           reject(new CloseConnection(reason));
           return;
         }
         const { id, listenerName } = connection;
         logger.warn({ connection: id, listener: listenerName }, `connection is closed: ${reason}`);
         turn.onSent(() => connection.close(reason));
-        resolve(answer);
+        resolve(response);
       });
     });
   }

@@ -16,8 +16,8 @@ import type { ReplicationThrottle } from '../replication-throttle.ts';
 import { FollowedPartition, keyOf } from './followed-partition.ts';
 import { LeaderSession } from './leader-session.ts';
 
-export type FetchAnswer = Decoded<typeof fetchResponse>;
-type PartitionAnswer = FetchAnswer['responses'][number]['partitions'][number];
+export type FetchOutcome = Decoded<typeof fetchResponse>;
+type PartitionResponse = FetchOutcome['responses'][number]['partitions'][number];
 
 export interface FetcherLimits {
   /** `replica.fetch.wait.max.ms` */
@@ -46,7 +46,7 @@ export interface FetcherPorts {
   readonly clock: Clock;
   readonly logger: Logger;
   /** Sends a fetch to the leader. Answers must come in the order of the requests. */
-  readonly fetch: (request: Encodable<typeof fetchRequest>) => Promise<FetchAnswer>;
+  readonly fetch: (request: Encodable<typeof fetchRequest>) => Promise<FetchOutcome>;
   /** Called once for each answer with some of its records, when all of them are in the logs. Their memory may be reused. */
   readonly release: (records: Buffer) => void;
   /** Asks the leader where its log begins and ends. */
@@ -84,7 +84,7 @@ export class Fetcher {
   readonly #followed = new Map<string, FollowedPartition>();
   /** The number of the last request. */
   #request = 0;
-  #unanswered = 0;
+  #pending = 0;
   #isTaking = false;
   /** Ends when the answers so far are taken. */
   #taken: Promise<void> = Promise.resolve();
@@ -150,12 +150,12 @@ export class Fetcher {
   #next(): void {
     const session = this.#session;
     if (this.#isClosed || this.#isTaking || this.#pause !== undefined || session.isEmpty) return;
-    if (this.#unanswered > 0 && !(this.#unanswered === 1 && session.isOpen && session.hasNews)) return;
+    if (this.#pending > 0 && !(this.#pending === 1 && session.isOpen && session.hasNews)) return;
     const { limits, localBrokerId, brokerEpoch } = this.#ports;
     const { minBytes, maxBytes, partitionMaxBytes } = limits;
     const request = ++this.#request;
-    this.#unanswered++;
-    const answer = this.#ports.fetch({
+    this.#pending++;
+    const response = this.#ports.fetch({
       replicaState: { replicaId: localBrokerId, replicaEpoch: brokerEpoch() },
       // The first answer brings the session, which later requests need. It comes at once.
       maxWaitMs: session.isNew ? 0 : limits.maxWaitMs,
@@ -164,24 +164,24 @@ export class Fetcher {
       ...session.next(request, partitionMaxBytes),
     });
     // The answer may fail while an earlier one is being taken.
-    answer.catch(() => {});
-    this.#taken = this.#taken.then(() => this.#take(request, answer));
+    response.catch(() => {});
+    this.#taken = this.#taken.then(() => this.#take(request, response));
   }
 
   // Answers
 
-  async #take(request: number, answer: Promise<FetchAnswer>): Promise<void> {
+  async #take(request: number, result: Promise<FetchOutcome>): Promise<void> {
     try {
-      const response = await answer;
+      const response = await result;
       if (this.#isClosed) return;
       this.#isTaking = true;
-      if (this.#session.answered(response)) await this.#takeAll(request, response);
+      if (this.#session.responded(response)) await this.#takeAll(request, response);
       this.#failures = 0;
     } catch (err) {
       this.#backOff(err);
     }
     this.#isTaking = false;
-    this.#unanswered--;
+    this.#pending--;
     this.#next();
   }
 
@@ -202,16 +202,16 @@ export class Fetcher {
     return Math.min(FIRST_BACKOFF_MS * 2 ** failures, this.#ports.limits.maxBackoffMs);
   }
 
-  async #takeAll(request: number, { responses }: FetchAnswer): Promise<void> {
+  async #takeAll(request: number, { responses }: FetchOutcome): Promise<void> {
     const taking: Promise<void>[] = [];
     let received: Buffer | undefined;
     for (const { topicId, partitions } of responses) {
-      for (const answer of partitions) {
-        if (answer.records !== null && answer.records.length > 0) received = answer.records;
-        const followed = this.#followed.get(keyOf(topicId, answer.partitionIndex));
+      for (const response of partitions) {
+        if (response.records !== null && response.records.length > 0) received = response.records;
+        const followed = this.#followed.get(keyOf(topicId, response.partitionIndex));
         const fetchOffset = followed?.offsetIn(request);
         if (followed !== undefined && fetchOffset !== undefined) {
-          taking.push(this.#takePartition(followed, fetchOffset, answer));
+          taking.push(this.#takePartition(followed, fetchOffset, response));
         }
       }
     }
@@ -219,8 +219,8 @@ export class Fetcher {
     if (received !== undefined) this.#ports.release(received);
   }
 
-  async #takePartition(followed: FollowedPartition, fetchOffset: number, answer: PartitionAnswer): Promise<void> {
-    const { errorCode, records, highWatermark, logStartOffset, divergingEpoch } = answer;
+  async #takePartition(followed: FollowedPartition, fetchOffset: number, response: PartitionResponse): Promise<void> {
+    const { errorCode, records, highWatermark, logStartOffset, divergingEpoch } = response;
     if (errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) {
       // The other partitions do not wait for this.
       this.#session.remove(followed);

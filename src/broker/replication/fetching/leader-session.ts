@@ -90,7 +90,7 @@ export class LeaderSession {
    * Returns false if the leader has lost the session. Then the answer is empty.
    * @throws the leader's error if it is about something else
    */
-  answered({ errorCode, sessionId }: Pick<Decoded<typeof fetchResponse>, 'errorCode' | 'sessionId'>): boolean {
+  responded({ errorCode, sessionId }: Pick<Decoded<typeof fetchResponse>, 'errorCode' | 'sessionId'>): boolean {
     if (errorCode !== ErrorCode.NONE) {
       this.close();
       if (SESSION_ERRORS.has(errorCode)) return false;

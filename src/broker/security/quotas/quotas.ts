@@ -27,11 +27,11 @@ export interface QuotasOptions {
 }
 
 /** Clients choose their ids, so the least recently used budgets are forgotten above this number. */
-const MOST_BUDGETS = 10_000;
+const MAX_BUDGETS = 10_000;
 /** The limit for the names in all budgets. */
 const MAX_NAMES_BYTES = 16 * 1024 * 1024;
 /** Longer client ids share the budget of their beginning. */
-const MOST_NAME_CHARS = 255;
+const MAX_NAME_CHARS = 255;
 /** Unused budgets are forgotten after this time, as in Kafka. */
 const UNUSED_MS = 3_600_000;
 
@@ -39,7 +39,7 @@ export class Quotas implements Budgets {
   readonly clock: Clock;
   readonly #options: QuotasOptions;
   readonly #warnings: RepeatedWarnings;
-  readonly #budgets = new LRUCache<string, Budget>({ max: MOST_BUDGETS, maxSize: MAX_NAMES_BYTES });
+  readonly #budgets = new LRUCache<string, Budget>({ max: MAX_BUDGETS, maxSize: MAX_NAMES_BYTES });
   #quotas: MetadataImage['clientQuotas'] = new Map();
   #rules = new QuotaRules([]);
   #image: (() => Pick<MetadataImage, 'clientQuotas'>) | undefined;
@@ -139,7 +139,7 @@ export class Quotas implements Budgets {
   }
 
   #budget(kind: QuotaKind, { limit, user, clientId, ip }: QuotaRule): Budget {
-    const owner = { user, clientId: clientId.slice(0, MOST_NAME_CHARS), ip };
+    const owner = { user, clientId: clientId.slice(0, MAX_NAME_CHARS), ip };
     const key = keyOf(kind, owner);
     const nowMs = this.clock.monotonic();
     let budget = this.#budgets.get(key);

@@ -7,7 +7,7 @@ import type { ClientQuotaKind } from './quota-rules.ts';
 export interface QuotaClient {
   readonly principal: Principal;
   readonly clientId: string;
-  /** As `AnswerTurn.pause`. */
+  /** As `ResponseTurn.pause`. */
   pause(ms: number): void;
 }
 
@@ -22,7 +22,7 @@ export interface Budgets {
 /** `request_percentage` counts in percent of a second. */
 const PERCENT_PER_MS = 0.1;
 /** `throttle_time_ms` has 32 bits. */
-const MOST_THROTTLE_MS = 2 ** 31 - 1;
+const MAX_THROTTLE_MS = 2 ** 31 - 1;
 
 /**
  * Charges one request to its client's quotas. The longest throttle time of all quotas counts. It is sent in the answer,
@@ -160,7 +160,7 @@ export class RequestQuota {
   /** Returns false if the client must wait that long already. */
   #pause(ms: number): boolean {
     if (ms <= this.#throttleMs) return false;
-    this.#throttleMs = Math.min(ms, MOST_THROTTLE_MS);
+    this.#throttleMs = Math.min(ms, MAX_THROTTLE_MS);
     this.#client.pause(this.#throttleMs);
     return true;
   }

@@ -31,12 +31,12 @@ export interface Authenticated {
 }
 
 /** The fields of the SaslHandshake response that are decided here. */
-interface HandshakeAnswer {
+interface HandshakeResult {
   readonly errorCode: number;
   readonly mechanisms: string[];
 }
 
-interface AuthenticateAnswer {
+interface AuthenticateResult {
   readonly errorCode: number;
   readonly errorMessage: string;
   readonly authBytes: Buffer;
@@ -44,7 +44,7 @@ interface AuthenticateAnswer {
 }
 
 /** The minimum time between two authentications of a connection. */
-const SHORTEST_REAUTH_MS = 1000;
+const MIN_REAUTH_MS = 1000;
 const NOTHING = Buffer.alloc(0);
 
 export class SaslSession {
@@ -99,7 +99,7 @@ export class SaslSession {
   beginReauthentication(): boolean {
     if (this.#state !== 'COMPLETE' || this.#expiresAtMs === null) return false;
     const now = this.#options.clock.monotonic();
-    if (now - this.#reauthBeganMs < SHORTEST_REAUTH_MS) return false;
+    if (now - this.#reauthBeganMs < MIN_REAUTH_MS) return false;
     this.#reauthBeganMs = now;
     this.#become('REAUTH_PROCESS_HANDSHAKE');
     return true;
@@ -111,7 +111,7 @@ export class SaslSession {
   }
 
   /** Returns null if no handshake is expected. */
-  handshake(name: string, version: number): HandshakeAnswer | null {
+  handshake(name: string, version: number): HandshakeResult | null {
     if (this.#state === 'COMPLETE' || this.#state === 'FAILED') return null;
     const { mechanisms } = this.#options;
     const names = [...mechanisms.keys()];
@@ -131,13 +131,13 @@ export class SaslSession {
   }
 
   /** Processes a token inside a SaslAuthenticate request. Returns null if no token is expected. */
-  authenticate(token: Buffer, version: number): AuthenticateAnswer | Promise<AuthenticateAnswer> | null {
+  authenticate(token: Buffer, version: number): AuthenticateResult | Promise<AuthenticateResult> | null {
     if (this.#state !== 'AUTHENTICATE') return null;
     if (version > 0) this.#knowsReauth = true;
     const invalid =
       `Authentication failed during ${this.#principal === null ? 'authentication' : 're-authentication'} due to ` +
       `invalid credentials with SASL mechanism ${this.#mechanism!.name}`;
-    return this.#step(token, (outcome): AuthenticateAnswer => {
+    return this.#step(token, (outcome): AuthenticateResult => {
       if (outcome instanceof SaslFailure) {
         const errorCode = ErrorCode.SASL_AUTHENTICATION_FAILED;
         return { errorCode, errorMessage: outcome.toClient ?? invalid, authBytes: NOTHING, sessionLifetimeMs: 0 };
@@ -155,16 +155,16 @@ export class SaslSession {
   /** No other frame of the connection may be processed until a promise has settled. */
   #step<T>(
     token: Buffer,
-    answer: (outcome: { challenge: Buffer; lifetimeMs: number } | SaslFailure) => T,
+    response: (outcome: { challenge: Buffer; lifetimeMs: number } | SaslFailure) => T,
   ): T | Promise<T> {
     const stepped = ({ challenge, identity, refusal }: SaslStep): T => {
       if (refusal !== undefined) this.#options.onRefused?.(refusal);
-      return answer({ challenge, lifetimeMs: identity === null ? 0 : this.#complete(identity) });
+      return response({ challenge, lifetimeMs: identity === null ? 0 : this.#complete(identity) });
     };
     const failed = (failure: unknown): T => {
       this.#fail(failure instanceof Error ? failure.message : String(failure));
       if (!(failure instanceof SaslFailure)) throw failure;
-      return answer(failure);
+      return response(failure);
     };
     try {
       const step = this.#mechanism!.exchange.step(token);

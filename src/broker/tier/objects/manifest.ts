@@ -32,7 +32,7 @@ export interface Manifest {
 /** The plugin reads and caches a log in chunks of this size. */
 const CHUNK_BYTES = 4 * 1024 ** 2;
 /** The plugin's limit for the list of chunk sizes. */
-const MOST_CHUNK_LIST_BYTES = 10 * 1024 ** 2;
+const MAX_CHUNK_LIST_BYTES = 10 * 1024 ** 2;
 
 export function folderOf({ topic, topicId, partition }: TopicIdPartition): string {
   return `${topic}-${topicId}/${partition}/`;
@@ -126,7 +126,7 @@ function count(value: unknown): number {
  * last as differences from the base, and the last size. A single size follows the count directly.
  */
 function chunkSizes(text: string): number[] {
-  const bytes = decompress('zstd', Buffer.from(text, 'base64'), { maxBytes: MOST_CHUNK_LIST_BYTES });
+  const bytes = decompress('zstd', Buffer.from(text, 'base64'), { maxBytes: MAX_CHUNK_LIST_BYTES });
   const chunks = bytes.readInt32BE(0);
   const sizes: number[] = [];
   for (let chunk = 0; chunk < chunks - 1; chunk++) {

@@ -2,18 +2,18 @@
 import { LRUCache } from 'lru-cache';
 import { Downloads } from './downloads.ts';
 
-const MOST_DOWNLOADS = 8;
+const MAX_DOWNLOADS = 8;
 /** The estimated memory of an entry without its value. */
 const ENTRY_BYTES = 512;
 
 export class MemoryCache<T extends object> {
   readonly #values: LRUCache<string, T>;
-  readonly #downloads = new Downloads<T>(MOST_DOWNLOADS);
+  readonly #downloads = new Downloads<T>(MAX_DOWNLOADS);
 
-  constructor(mostBytes: number, sizeOf: (value: T) => number) {
+  constructor(maxBytes: number, sizeOf: (value: T) => number) {
     // A value that is larger than the cache replaces all others. Otherwise every read would download it again.
-    const sizeCalculation = (value: T): number => Math.min(ENTRY_BYTES + sizeOf(value), mostBytes);
-    this.#values = new LRUCache({ maxSize: mostBytes, sizeCalculation });
+    const sizeCalculation = (value: T): number => Math.min(ENTRY_BYTES + sizeOf(value), maxBytes);
+    this.#values = new LRUCache({ maxSize: maxBytes, sizeCalculation });
   }
 
   /** A failed download is not remembered. */

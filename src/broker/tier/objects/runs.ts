@@ -1,6 +1,6 @@
 /** Recognizes readers that read blocks in a row, and decides how far to read ahead of them. */
 
-const MOST_BLOCKS_AHEAD = 8;
+const MAX_BLOCKS_AHEAD = 8;
 /** A reader is forgotten after so many reads of other readers. */
 const IDLE_READS = 256;
 
@@ -34,6 +34,6 @@ export class Runs {
     Object.assign(run, { block, following, lastRead });
     // Readers share half of the cache. A block that is pushed out before it is read was downloaded in vain.
     const share = Math.floor(this.#cachedBlocks / 2 / this.#runs.length);
-    return Math.min(2 * run.length, MOST_BLOCKS_AHEAD, share);
+    return Math.min(2 * run.length, MAX_BLOCKS_AHEAD, share);
   }
 }

@@ -44,7 +44,7 @@ export interface SegmentStorageOptions extends BlockCacheOptions {
 
 const BLOCK_BYTES = 4 * 1024 ** 2;
 /** Each download has a block in memory. */
-const MOST_DOWNLOADS = 16;
+const MAX_DOWNLOADS = 16;
 /** Read-ahead leaves these downloads to readers that are waiting. */
 const RESERVED_DOWNLOADS = 4;
 const INDEX_CACHE_BYTES = 64 * 1024 ** 2;
@@ -71,7 +71,7 @@ export class SegmentStorage {
     this.#store = options.store;
     this.#blockBytes = options.blockBytes ?? BLOCK_BYTES;
     this.#blocks = new BlockCache(options, this.#blockBytes);
-    this.#downloads = new Downloads(MOST_DOWNLOADS, (block) => options.buffers.release(block));
+    this.#downloads = new Downloads(MAX_DOWNLOADS, (block) => options.buffers.release(block));
     this.#runs = new Runs(this.#blocks.capacity);
     setMaxListeners(0, this.#closing.signal);
   }

@@ -32,7 +32,7 @@ interface Lease {
 const RENEW_BEFORE_MS = 5 * 60_000;
 const RENEW_AGAIN_MS = 30_000;
 const TIMEOUT_MS = 5000;
-const MOST_BYTES = 64 * 1024;
+const MAX_BYTES = 64 * 1024;
 
 export class S3Credentials {
   readonly #sources: CredentialSources;
@@ -143,7 +143,7 @@ export class S3Credentials {
 
   async #ask(method: string, url: string, headers: HttpHeaders, form?: string): Promise<string> {
     const body = form === undefined ? undefined : () => [Buffer.from(form)];
-    const request = { method, url: new URL(url), headers, body, timeoutMs: TIMEOUT_MS, mostBytes: MOST_BYTES };
+    const request = { method, url: new URL(url), headers, body, timeoutMs: TIMEOUT_MS, maxBytes: MAX_BYTES };
     const response = await this.#sources.http.send(request);
     const text = response.body.toString();
     if (response.status !== 200) throw new Error(`status ${response.status} ${textOf(text, 'Code') ?? ''}`.trim());

@@ -42,11 +42,11 @@ export interface S3StoreOptions {
 interface S3Request extends Pick<HttpRequest, 'method' | 'headers' | 'body' | 'memory' | 'signal'> {
   /** Relative to the bucket, and encoded. */
   readonly path: string;
-  readonly mostBytes?: number;
+  readonly maxBytes?: number;
 }
 
 /** The limit for lists, errors, and objects that are read as a whole. */
-const MOST_BYTES = 64 * 1024 ** 2;
+const MAX_BYTES = 64 * 1024 ** 2;
 
 const KEYS = ['denied', 'Check samsa.remote.storage.s3.access.key.id and its secret, or the AWS_ variables'] as const;
 const REGION = ['invalid', "Set samsa.remote.storage.s3.region to the bucket's region"] as const;
@@ -92,17 +92,17 @@ export class S3Store implements Store {
   }
 
   async read(key: string, range?: ByteRange, signal?: AbortSignal): Promise<Buffer> {
-    const { position = 0, length = MOST_BYTES, memory } = range ?? {};
+    const { position = 0, length = MAX_BYTES, memory } = range ?? {};
     // HTTP has no empty ranges.
     const headers = range && { range: `bytes=${position}-${position + Math.max(length, 1) - 1}` };
-    const mostBytes = Math.max(length, MOST_BYTES);
+    const maxBytes = Math.max(length, MAX_BYTES);
     const action = `read ${key}`;
     const response = await this.#send(action, {
       method: 'GET',
       path: this.#pathOf(key),
       headers,
       signal,
-      mostBytes,
+      maxBytes,
       memory,
     });
     if (response.status === 206) return response.body.subarray(0, length);
@@ -143,7 +143,7 @@ export class S3Store implements Store {
 
   async #send(action: string, request: S3Request): Promise<HttpResponse> {
     const { bucketUrl, region, timeoutMs, credentials, http, clock } = this.#options;
-    const { method, body, memory, signal, mostBytes = MOST_BYTES } = request;
+    const { method, body, memory, signal, maxBytes = MAX_BYTES } = request;
     const url = new URL(bucketUrl.href + request.path);
     const keys = await credentials.current();
     const unsigned = {
@@ -155,7 +155,7 @@ export class S3Store implements Store {
     const path = url.pathname + url.search;
     const { headers } = aws4.sign({ service: 's3', region, method, host: url.host, path, headers: unsigned }, keys);
     try {
-      return await http.send({ method, url, headers, body, timeoutMs, mostBytes, memory, signal });
+      return await http.send({ method, url, headers, body, timeoutMs, maxBytes, memory, signal });
     } catch (cause) {
       if (!(cause instanceof HttpFailure)) throw cause;
       const advice = `Check that ${url.origin} is up, and samsa.remote.storage.s3.endpoint`;

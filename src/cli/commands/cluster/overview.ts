@@ -8,11 +8,11 @@ import { hostAndPort } from '../../../common/net/address.ts';
 import type { Session } from '../session.ts';
 
 /** How long to wait for other nodes. */
-const PATIENCE_MS = 5_000;
+const TIMEOUT_MS = 5_000;
 
 /** The nodes with their roles and shares, and what is wrong with them. */
 export async function describeCluster({ cluster, output }: Pick<Session, 'cluster' | 'output'>): Promise<void> {
-  const { clusterId, controllerId, nodes: all, findings } = await clusterHealth(cluster, PATIENCE_MS);
+  const { clusterId, controllerId, nodes: all, findings } = await clusterHealth(cluster, TIMEOUT_MS);
   const nodes = all.map(({ id, roles, endpoint, rack, state, leads, replicas }) => ({
     node: id,
     roles: roles.join(),

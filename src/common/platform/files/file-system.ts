@@ -55,7 +55,7 @@ export interface FileSystem {
    */
   session(directory: string): string | undefined;
   /** How many files and sockets this process may open; `Infinity` if unknown. */
-  readonly mostDescriptors: number;
+  readonly maxDescriptors: number;
   /**
    * Without this, operations reject with EMFILE or ENFILE if no descriptor is left. With it, they wait for one, and call
    * `closeIdle` before each new attempt. It closes a file that is not in use, or returns false. Replaces the earlier one.

@@ -91,7 +91,7 @@ export class MemoryFileSystem implements FileSystem {
 
   /** The size of the disk. Writes that would exceed it fail with ENOSPC. Can be changed at any time. */
   capacityBytes = Number.MAX_SAFE_INTEGER;
-  readonly mostDescriptors = Number.POSITIVE_INFINITY;
+  readonly maxDescriptors = Number.POSITIVE_INFINITY;
   /** There is never a shortage. */
   onShortage(): void {}
 

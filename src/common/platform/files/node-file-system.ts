@@ -26,18 +26,18 @@ import { loadMapFile, type MapFile } from './mapped-memory.ts';
 import { type Device, PageCache } from './page-cache.ts';
 
 /** The maximum number of buffers for one writev (IOV_MAX on Linux and macOS). */
-const MOST_BUFFERS_A_WRITE = 1024;
+const MAX_BUFFERS_PER_WRITE = 1024;
 /**
  * Files of a single page are read instead of mapped. A map would use as much memory, and also an entry in the kernel's
  * list of maps.
  */
-const SMALLEST_MAP_BYTES = 4097;
+const MIN_MAP_BYTES = 4097;
 /** The target of reads that only bring a file into the page cache. Its content is never used. */
 const warmUp = Buffer.allocUnsafeSlow(256 * 1024);
 
 export class NodeFileSystem implements FileSystem {
   readonly startup: StartupReads = nodeStartupReads;
-  readonly mostDescriptors = descriptorLimit();
+  readonly maxDescriptors = descriptorLimit();
   #temporaries = 0;
   #mapFile: MapFile | undefined | null = null;
   readonly #pageCache = new PageCache();
@@ -74,7 +74,7 @@ export class NodeFileSystem implements FileSystem {
     const file = await this.#openFile(path, fs.constants.O_RDONLY);
     try {
       const size = await file.size();
-      const map = size < SMALLEST_MAP_BYTES ? undefined : this.#mapper();
+      const map = size < MIN_MAP_BYTES ? undefined : this.#mapper();
       if (map !== undefined) {
         for (let at = 0; at < size; at += warmUp.length)
           await file.read(warmUp, 0, Math.min(warmUp.length, size - at), at);
@@ -308,7 +308,7 @@ class NodeFile implements File {
     let rest = buffers;
     let at = position;
     while (rest.length > 0) {
-      const written = await this.#writeOnce(rest.slice(0, MOST_BUFFERS_A_WRITE), at).catch((error) =>
+      const written = await this.#writeOnce(rest.slice(0, MAX_BUFFERS_PER_WRITE), at).catch((error) =>
         refusedAt(this.path, error),
       );
       at += written;
@@ -331,7 +331,7 @@ class NodeFile implements File {
       const written =
         rest.length === 1
           ? fs.writeSync(this.descriptor, rest[0]!, 0, rest[0]!.length, at)
-          : fs.writevSync(this.descriptor, rest.slice(0, MOST_BUFFERS_A_WRITE), at);
+          : fs.writevSync(this.descriptor, rest.slice(0, MAX_BUFFERS_PER_WRITE), at);
       at += written;
       rest = after(rest, written);
     }

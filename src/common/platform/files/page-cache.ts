@@ -11,7 +11,7 @@ import { type FileSender, loadFileSender } from '../network/send-file.ts';
 import { setImmediate } from '../real-time.ts';
 
 /** The limit for each turn of the event loop, so that other work can run. */
-const MOST_BYTES_A_TURN = 2 * 1024 * 1024;
+const MAX_BYTES_PER_TURN = 2 * 1024 * 1024;
 /** From linux/magic.h: tmpfs and ramfs. They do not support RWF_NOWAIT, but never wait for a disk. */
 const IN_MEMORY: ReadonlySet<number> = new Set([0x01021994, 0x858458f6]);
 const RWF_NOWAIT = 8;
@@ -98,7 +98,7 @@ export class PageCache {
   }
 
   #mayRead(bytes: number): boolean {
-    if (this.#bytesThisTurn + bytes > MOST_BYTES_A_TURN) return false;
+    if (this.#bytesThisTurn + bytes > MAX_BYTES_PER_TURN) return false;
     if (this.#bytesThisTurn === 0) {
       setImmediate(() => {
         this.#bytesThisTurn = 0;

@@ -3,7 +3,7 @@ import { type DestinationStream, type Logger as PinoLogger, pino } from 'pino';
 import { printable } from '../printable.ts';
 import type { Logger } from './logger.ts';
 
-const MOST_WAITING_CHARACTERS = 1_000_000;
+const MAX_WAITING_CHARACTERS = 1_000_000;
 
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error' | 'silent';
 
@@ -44,7 +44,7 @@ export async function logOutput({ pretty, colors = false, destination }: LogOutp
  * dropped. The broker continues.
  */
 function standardOutput(): DestinationStream {
-  const output = pino.destination({ fd: 1, sync: true, maxLength: MOST_WAITING_CHARACTERS });
+  const output = pino.destination({ fd: 1, sync: true, maxLength: MAX_WAITING_CHARACTERS });
   output.on('error', () => {});
   return output;
 }

@@ -22,7 +22,7 @@ export interface HttpRequest {
   /** How long the server may make no progress. The time that `body` takes does not count. */
   readonly timeoutMs: number;
   /** The largest body of the response. */
-  readonly mostBytes: number;
+  readonly maxBytes: number;
   /** Takes the body of the response, if it fits. */
   readonly memory?: Buffer | undefined;
   readonly signal?: AbortSignal | undefined;
@@ -90,7 +90,7 @@ export class HttpClient {
 
   #exchange(
     outgoing: ClientRequest,
-    { body, headers, timeoutMs, mostBytes, memory, signal }: HttpRequest,
+    { body, headers, timeoutMs, maxBytes, memory, signal }: HttpRequest,
   ): Promise<HttpResponse> {
     const ended = new AbortController();
     let timer: Timer | undefined;
@@ -103,13 +103,12 @@ export class HttpClient {
       };
       const receive = (incoming: IncomingMessage): void => {
         // Each chunk is copied when it arrives. Joining megabytes at the end would hold the event loop.
-        let content =
-          memory ?? Buffer.allocUnsafe(Math.min(Number(incoming.headers['content-length'] ?? 0), mostBytes));
+        let content = memory ?? Buffer.allocUnsafe(Math.min(Number(incoming.headers['content-length'] ?? 0), maxBytes));
         let bytes = 0;
         awaitServer();
         incoming.on('error', fail).on('data', (chunk: Buffer) => {
           awaitServer();
-          if (bytes + chunk.length > mostBytes) return fail(new Error(`the answer has more than ${mostBytes} bytes`));
+          if (bytes + chunk.length > maxBytes) return fail(new Error(`the answer has more than ${maxBytes} bytes`));
           if (bytes + chunk.length > content.length) content = Buffer.concat([content], 2 * (bytes + chunk.length));
           bytes += chunk.copy(content, bytes);
           discard(chunk);

@@ -16,7 +16,7 @@ export interface WebRequest {
   readonly tls?: ClientTls | undefined;
 }
 
-const MOST_BYTES = 1024 * 1024;
+const MAX_BYTES = 1024 * 1024;
 /** The part of an error's body that the message shows. */
 const SHOWN_CHARS = 200;
 /** Java's `http.maxRedirects`. */
@@ -73,7 +73,7 @@ async function textOf(response: AsyncIterable<Buffer>): Promise<string> {
   let bytes = 0;
   for await (const chunk of response) {
     bytes += chunk.length;
-    if (bytes > MOST_BYTES) throw new Error(`the response has more than ${MOST_BYTES} bytes`);
+    if (bytes > MAX_BYTES) throw new Error(`the response has more than ${MAX_BYTES} bytes`);
     chunks.push(chunk);
   }
   return Buffer.concat(chunks).toString();

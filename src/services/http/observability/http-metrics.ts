@@ -17,7 +17,7 @@ export interface OpenCounts {
 export type FailedLogins = Record<'invalid' | 'throttled', number>;
 
 /** Answers with the same labels. */
-class Answers {
+class ResponseCounts {
   readonly labels: { readonly method: string; readonly route: string };
   readonly times = new TimeHistogram();
   readonly byStatus = new Map<number, number>();
@@ -32,25 +32,25 @@ export class HttpMetrics {
   readonly failedLogins: FailedLogins = { invalid: 0, throttled: 0 };
   readonly #admission: Admission;
   #process: ProcessWatch | undefined;
-  #answers: Map<string, Answers> | undefined;
+  #responses: Map<string, ResponseCounts> | undefined;
 
   constructor(admission: Admission) {
     this.#admission = admission;
   }
 
   /** @param route the route's pattern, which keeps the number of series small */
-  answered(method: string, route: string, status: number, ms: number): void {
-    if (this.#answers === undefined) return;
+  responded(method: string, route: string, status: number, ms: number): void {
+    if (this.#responses === undefined) return;
     const name = `${method} ${route}`;
-    const answers = this.#answers.get(name) ?? new Answers(method, route);
-    this.#answers.set(name, answers);
-    answers.times.took(ms);
-    answers.byStatus.set(status, (answers.byStatus.get(status) ?? 0) + 1);
+    const responses = this.#responses.get(name) ?? new ResponseCounts(method, route);
+    this.#responses.set(name, responses);
+    responses.times.took(ms);
+    responses.byStatus.set(status, (responses.byStatus.get(status) ?? 0) + 1);
   }
 
   families(): MetricFamily[] {
-    this.#answers ??= new Map();
-    const all = [...this.#answers.values()];
+    this.#responses ??= new Map();
+    const all = [...this.#responses.values()];
     const counts = all.flatMap(({ labels, byStatus }) =>
       [...byStatus].map(([status, value]) => ({ labels: { ...labels, status }, value })),
     );

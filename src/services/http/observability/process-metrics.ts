@@ -46,7 +46,7 @@ async function ofProc(): Promise<MetricFamily[]> {
     gauge('process_virtual_memory_bytes', 'Virtual memory of the process', known.virtualBytes),
     gauge('process_heap_bytes', 'Size of the data segment', known.dataBytes),
     gauge('process_open_fds', 'File descriptors that are open', known.openFiles),
-    gauge('process_max_fds', 'The maximum number of open file descriptors', known.mostFiles),
+    gauge('process_max_fds', 'The maximum number of open file descriptors', known.maxFiles),
     gauge('jvm_threads_current', 'Threads of the process', known.threads),
     ...(known.disk === undefined
       ? []

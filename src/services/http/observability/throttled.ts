@@ -6,8 +6,8 @@ import type { FromSchema } from '../open-api/from-schema.ts';
 export const THROTTLED_REPORT = 'samsa.report.throttled';
 
 /** A report has at most 32,767 bytes. */
-const MOST_CLIENTS = 30;
-const MOST_NAME_CHARS = 64;
+const MAX_CLIENTS = 30;
+const MAX_NAME_CHARS = 64;
 
 /** The clients that this broker has throttled in the last windows, those that wait longest first. */
 export function throttledClients(quotas: Broker['quotas']): FromSchema<typeof throttledClient>[] {
@@ -15,10 +15,10 @@ export function throttledClients(quotas: Broker['quotas']): FromSchema<typeof th
     .usage()
     .filter(({ throttleMs }) => throttleMs > 0)
     .sort((a, b) => b.throttleMs - a.throttleMs)
-    .slice(0, MOST_CLIENTS)
+    .slice(0, MAX_CLIENTS)
     .map(({ kind: quota, user, clientId, ip, limit, rate, throttleMs }) => ({
-      user: user.slice(0, MOST_NAME_CHARS),
-      clientId: clientId.slice(0, MOST_NAME_CHARS),
+      user: user.slice(0, MAX_NAME_CHARS),
+      clientId: clientId.slice(0, MAX_NAME_CHARS),
       ip,
       quota,
       limit,

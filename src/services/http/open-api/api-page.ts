@@ -82,14 +82,14 @@ function section(path: string, method: string, operation: Operation): string {
   const fields = Object.entries(body?.properties ?? {}).map(([name, schema]) =>
     row(name, schema, body?.required?.includes(name) === true, schema.description),
   );
-  const answers = Object.entries(operation.responses ?? {}).map(
-    ([status, answer]) => `<tr><td><code>${text(status)}</code></td><td>${text(answer.description)}</td></tr>`,
+  const responses = Object.entries(operation.responses ?? {}).map(
+    ([status, response]) => `<tr><td><code>${text(status)}</code></td><td>${text(response.description)}</td></tr>`,
   );
   return `<section id="${text(operation.operationId)}">
 <h2><code>${method.toUpperCase()} ${text(path)}</code></h2>
 <p><strong>${text(operation.summary)}.</strong> ${text(operation.description)}</p>
 <pre>${text(curl)}</pre>
-${rows('Parameters', parameters)}${rows('Body', fields)}${rows('Answers', answers)}</section>`;
+${rows('Parameters', parameters)}${rows('Body', fields)}${rows('Answers', responses)}</section>`;
 }
 
 function row(name: string, schema: Schema, isRequired: boolean, description: string | undefined): string {

@@ -18,7 +18,7 @@ import type { Subscription } from './shared-consumers.ts';
 /** The limit for one fetch, however many permits there are. */
 const MAX_MESSAGES_A_FETCH = 500;
 /** No frames are read while so many wait for their answers. */
-const MAX_UNANSWERED = 1000;
+const MAX_PENDING_RESPONSES = 1000;
 
 type WorkerFrame =
   | { readonly type: 'permit'; readonly count: number }
@@ -58,7 +58,7 @@ export class WebSocketWorker {
   readonly #options: WebSocketWorkerOptions;
   readonly #receipts: Receipts;
   #permits = 0;
-  #unanswered = 0;
+  #pending = 0;
   #wake: () => void = () => {};
 
   constructor(options: WebSocketWorkerOptions) {
@@ -109,7 +109,7 @@ export class WebSocketWorker {
     try {
       const frame = readFrame(data, isBinary);
       if (frame.type !== 'permit') {
-        void this.#answer(frame);
+        void this.#response(frame);
         return;
       }
       this.#permits = Math.min(MAX_PERMITS, this.#permits + frame.count);
@@ -120,19 +120,19 @@ export class WebSocketWorker {
   }
 
   /** A lost lock is no reason to close the socket. */
-  async #answer(frame: Exclude<WorkerFrame, { type: 'permit' }>): Promise<void> {
+  async #response(frame: Exclude<WorkerFrame, { type: 'permit' }>): Promise<void> {
     const { socket } = this.#options;
-    if (++this.#unanswered === MAX_UNANSWERED) socket.pause();
-    let answer: object;
+    if (++this.#pending === MAX_PENDING_RESPONSES) socket.pause();
+    let response: object;
     try {
       const lock = this.#receipts.find(frame.receipt, '');
       await (frame.type === 'extend' ? lock.renew() : lock.settle(frame.outcome ?? 'accept'));
-      answer = frame.type === 'extend' ? { type: 'extended', lockMs: lock.leftMs } : { type: 'acknowledged' };
+      response = frame.type === 'extend' ? { type: 'extended', lockMs: lock.leftMs } : { type: 'acknowledged' };
     } catch (failure) {
-      answer = { type: 'refused', problem: problemOf(failure) };
+      response = { type: 'refused', problem: problemOf(failure) };
     }
-    await this.#send({ ...answer, receipt: frame.receipt });
-    if (this.#unanswered-- === MAX_UNANSWERED) socket.resume();
+    await this.#send({ ...response, receipt: frame.receipt });
+    if (this.#pending-- === MAX_PENDING_RESPONSES) socket.resume();
   }
 
   #send(frame: object): Promise<void> {

@@ -50,7 +50,7 @@ export function toRestError(failure: unknown, { impossibleNumber, errors }: Rest
 }
 
 /** Answers failures of the routes with `toError`, as JSON with the given content type. */
-export function answerFailures(
+export function respondToFailures(
   routes: FastifyInstance,
   logger: Logger,
   toError: (failure: unknown) => RestError,

@@ -79,7 +79,7 @@ export function brokerRoutes(app: FastifyInstance, context: HttpContext, options
   );
 }
 
-export function logDirOf({ logDir: path, totalBytes, usableBytes, topics, ...answer }: LogDir) {
+export function logDirOf({ logDir: path, totalBytes, usableBytes, topics, ...response }: LogDir) {
   const logs = topics.flatMap(({ partitions }) => partitions);
   return {
     path,
@@ -88,6 +88,6 @@ export function logDirOf({ logDir: path, totalBytes, usableBytes, topics, ...ans
     isNearlyFull: isNearlyFull({ usableBytes, totalBytes }),
     usedBytes: logs.reduce((sum, { partitionSize }) => sum + partitionSize, 0),
     partitions: logs.length,
-    error: errorOf(answer)?.error ?? null,
+    error: errorOf(response)?.error ?? null,
   };
 }

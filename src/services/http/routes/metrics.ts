@@ -32,7 +32,7 @@ export function metricsRoutes(app: FastifyInstance, context: HttpContext, { brok
           ...failures,
         },
       },
-      serializerCompiler: () => (answer) => (typeof answer === 'string' ? answer : JSON.stringify(answer)),
+      serializerCompiler: () => (response) => (typeof response === 'string' ? response : JSON.stringify(response)),
     },
     async (request, reply) => {
       checkMayDescribeCluster(request, context, broker);

@@ -3,7 +3,7 @@ import type { FastifyReply, FastifyRequest } from 'fastify';
 import { principalName } from '../../../broker/security/principal.ts';
 import type { LocalClient } from '../../../client/local/local-client.ts';
 import type { HttpContext } from '../context.ts';
-import type { KeptAnswer, Outcome } from '../idempotence.ts';
+import type { KeptResponse, Outcome } from '../idempotence.ts';
 import type { UnfinishedProduce } from '../producers.ts';
 
 export interface IdempotencyHeaders {
@@ -23,7 +23,7 @@ export const idempotencyHeaders = {
 } as const;
 
 /** Answers a request with a key. `work` gets the state of an earlier request whose result is unknown. */
-export async function answerOnce(
+export async function respondOnce(
   context: HttpContext,
   request: FastifyRequest,
   reply: FastifyReply,
@@ -33,18 +33,18 @@ export async function answerOnce(
   // Keys of different users must not collide. No header can contain a line break.
   const owned = `${principalName(context.loginOf(request).principal)}\n${key}`;
   // Continues when the client disconnects: some records may be written, and the client will repeat the request.
-  const answer = await context.idempotence.once(
+  const response = await context.idempotence.once(
     owned,
     request.body,
     (unfinished) => context.outliving(request, (client) => work(client, unfinished)),
     context.poolClientOf(request),
   );
-  if (answer.isRepeat) reply.header('idempotency-replayed', 'true');
-  return send(reply, answer);
+  if (response.isRepeat) reply.header('idempotency-replayed', 'true');
+  return send(reply, response);
 }
 
 /** Throws the answer if it is an error. */
-export function send(reply: FastifyReply, answer: KeptAnswer | Error): FastifyReply {
-  if (answer instanceof Error) throw answer;
-  return reply.status(answer.status).type('application/json; charset=utf-8').send(answer.text);
+export function send(reply: FastifyReply, response: KeptResponse | Error): FastifyReply {
+  if (response instanceof Error) throw response;
+  return reply.status(response.status).type('application/json; charset=utf-8').send(response.text);
 }

@@ -4,13 +4,13 @@ import type { ProduceOutcome } from '../../../client/delivery.ts';
 import type { LocalClient } from '../../../client/local/local-client.ts';
 import type { Message } from '../../../client/messages.ts';
 import type { HttpContext } from '../context.ts';
-import type { KeptAnswer, Outcome } from '../idempotence.ts';
+import type { KeptResponse, Outcome } from '../idempotence.ts';
 import { type JsonRecord, MANY_RECORDS, toJsonOutcome, toMessage, toMessages } from '../messages.ts';
 import type { FromSchema } from '../open-api/from-schema.ts';
 import { failures, record, schemaChoice, topicName, writtenOffsets } from '../open-api/schemas.ts';
 import { Producers, type UnfinishedProduce } from '../producers.ts';
 import { encoded } from '../schema-messages.ts';
-import { answerOnce, type IdempotencyHeaders, idempotencyHeaders, send } from './once.ts';
+import { type IdempotencyHeaders, idempotencyHeaders, respondOnce, send } from './once.ts';
 
 type ProduceBody = FromSchema<ReturnType<typeof bodySchema>>;
 
@@ -45,9 +45,9 @@ export function produceRoutes(app: FastifyInstance, context: HttpContext): void 
       if (key === undefined) {
         const client = context.clientOf(request);
         const messages = await messagesFor(client);
-        return send(reply, answerOf(await client.produce(body.topic, messages)));
+        return send(reply, responseOf(await client.produce(body.topic, messages)));
       }
-      return answerOnce(context, request, reply, key, (client, unfinished) =>
+      return respondOnce(context, request, reply, key, (client, unfinished) =>
         writeOnce(client, body.topic, messagesFor, producers, unfinished),
       );
     },
@@ -86,7 +86,7 @@ function messagesOf(
 }
 
 /** The first error if no record was written. */
-function answerOf(outcomes: readonly ProduceOutcome[]): KeptAnswer | KafkaError {
+function responseOf(outcomes: readonly ProduceOutcome[]): KeptResponse | KafkaError {
   const failures = outcomes.flatMap(({ error }) => error ?? []);
   if (failures.length === outcomes.length) return failures[0]!;
   return { status: failures.length === 0 ? 200 : 207, text: JSON.stringify({ offsets: outcomes.map(toJsonOutcome) }) };
@@ -110,5 +110,5 @@ async function writeOnce(
   // The log has lost the producer's state, for instance after an unclean election, and would refuse it for ever.
   const isOutOfStep = outcomes.some(({ error }) => error?.error === 'OUT_OF_ORDER_SEQUENCE_NUMBER');
   if (!delivery.isUnsettled && !isOutOfStep) lent.giveBack();
-  return { answer: answerOf(outcomes), unfinished: delivery.isUnsettled ? { delivery, lent } : undefined };
+  return { response: responseOf(outcomes), unfinished: delivery.isUnsettled ? { delivery, lent } : undefined };
 }

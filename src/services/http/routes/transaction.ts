@@ -9,13 +9,13 @@ import { UnknownCommitError } from '../../../client/transactions/transactional-p
 import { Transactions } from '../../../client/transactions/transactions.ts';
 import type { HttpContext } from '../context.ts';
 import { parseMember } from '../group-member-name.ts';
-import type { KeptAnswer } from '../idempotence.ts';
+import type { KeptResponse } from '../idempotence.ts';
 import { toJsonOutcome, toMessages } from '../messages.ts';
 import { parseOffsets } from '../offset-vector.ts';
 import type { FromSchema } from '../open-api/from-schema.ts';
 import { failures, groupId, offset, partition, record, topicName, writtenOffsets } from '../open-api/schemas.ts';
 import { problemOf } from '../problem.ts';
-import { answerOnce, type IdempotencyHeaders, idempotencyHeaders, send } from './once.ts';
+import { type IdempotencyHeaders, idempotencyHeaders, respondOnce, send } from './once.ts';
 
 type TransactionBody = FromSchema<ReturnType<typeof bodySchema>>;
 /** What a group has read of a topic: the `next` of `/consume` with the names of both. */
@@ -46,7 +46,7 @@ export function transactionRoutes(app: FastifyInstance, context: HttpContext): v
       const { records, consumed = [] } = request.body;
       const offsets = consumed.map(toOffsets);
       const members = consumed.map(({ member }) => (member === undefined ? undefined : parseMember(member)));
-      const commit = async (client: LocalClient): Promise<KeptAnswer> => {
+      const commit = async (client: LocalClient): Promise<KeptResponse> => {
         const messages = await toMessages(records, context.scheduler);
         await refuseMissingTopics(client, records);
         return transactions.run(client.cluster, async (transaction) => {
@@ -60,8 +60,8 @@ export function transactionRoutes(app: FastifyInstance, context: HttpContext): v
       const { 'idempotency-key': key } = request.headers;
       // Continues when the client disconnects. Otherwise the transaction would stay open until its time-out.
       if (key === undefined) return send(reply, await context.outliving(request, commit));
-      return answerOnce(context, request, reply, key, async (client) => ({
-        answer: await commit(client).catch(keptFailure),
+      return respondOnce(context, request, reply, key, async (client) => ({
+        response: await commit(client).catch(keptFailure),
       }));
     },
   );
@@ -156,7 +156,7 @@ function toOffsets({ topic, partition, offset }: Consumed): OffsetToCommit[] {
 }
 
 /** A repeat must not write the records again if they may be committed. After all other failures it is a new try. */
-function keptFailure(failure: unknown): KeptAnswer {
+function keptFailure(failure: unknown): KeptResponse {
   if (!(failure instanceof UnknownCommitError)) throw failure;
   const problem = problemOf(failure);
   return { status: problem.status, text: JSON.stringify(problem) };

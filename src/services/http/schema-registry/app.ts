@@ -3,7 +3,7 @@
 import type { FastifyInstance } from 'fastify';
 import { RegistryError } from '../../schema-registry/errors.ts';
 import { jsonParser } from '../json-bodies.ts';
-import { answerFailures, type RestCodes, RestError, toRestError } from '../rest-proxy/rest-error.ts';
+import { type RestCodes, RestError, respondToFailures, toRestError } from '../rest-proxy/rest-error.ts';
 import { addRules, type BaseAppOptions, newApp } from '../server/base-app.ts';
 import { Routes } from './call.ts';
 import { schemaRoutes } from './schemas.ts';
@@ -32,7 +32,7 @@ export async function schemaRegistryApp(options: BaseAppOptions): Promise<Fastif
   app.addContentTypeParser('*', { parseAs: 'buffer' }, jsonParser(context.scheduler));
   const registry = await context.schemaRegistry();
   await app.register(async (scope) => {
-    answerFailures(scope, context.logger, toError, TYPE);
+    respondToFailures(scope, context.logger, toError, TYPE);
     scope.all('/*', ({ method, url }) => {
       throw new RestError(404, `The schema registry has no ${method} ${url}`);
     });

@@ -57,7 +57,7 @@ export class Routes {
   }
 
   /** Adds a route such as `GET /subjects`, and the same for clients whose URL ends with `/contexts/.name`. */
-  add(route: string, answer: (call: Call) => unknown): void {
+  add(route: string, response: (call: Call) => unknown): void {
     const [method = '', path = ''] = route.split(' ');
     // Some clients end their paths with a slash.
     const paths = path === '/' ? [path] : [path, `${path}/`];
@@ -70,7 +70,7 @@ export class Routes {
           const refused = UNSUPPORTED_QUERIES.find((name) => request.query[name]);
           if (refused !== undefined) throw unsupported(`The parameter ${refused}`);
           const result = await holdingShare(request, this.#context, async () =>
-            answer(new Call(request, this.#context, this.#registry)),
+            response(new Call(request, this.#context, this.#registry)),
           );
           if (result === undefined) return reply.status(204).send();
           // As bytes, or Fastify would add a charset to the type.

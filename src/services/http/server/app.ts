@@ -49,7 +49,7 @@ export async function httpApp(options: AppOptions): Promise<FastifyInstance> {
   const base: BaseAppOptions = {
     ...options,
     refuse(failure, socket) {
-      if (isAnswering(socket) || isOtherProtocol(failure, socket.remoteAddress)) socket.destroy();
+      if (isResponding(socket) || isOtherProtocol(failure, socket.remoteAddress)) socket.destroy();
       else refuseBytes(failure, socket);
     },
   };
@@ -60,7 +60,7 @@ export async function httpApp(options: AppOptions): Promise<FastifyInstance> {
     serveOtherApp(app, base, restProxy);
     if (config.schemaRegistry !== 'off') serveOtherApp(app, base, schemaRegistry);
   }
-  const isAnswering = watchPipelined(app.server, context.scheduler);
+  const isResponding = watchPipelined(app.server, context.scheduler);
   if (options.isOnlyRegistry) return app;
   // First, because its hook closes the connection if a later hook refuses the WebSocket.
   await acceptWebSockets(app, context);

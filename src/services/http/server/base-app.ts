@@ -119,7 +119,7 @@ export function addRules(app: FastifyInstance, options: BaseAppOptions): void {
   app.addHook('onResponse', (request, reply, done) => {
     const { method } = request;
     const route = request.routeOptions.url ?? 'none';
-    metrics.answered(method, route, reply.statusCode, reply.elapsedTime);
+    metrics.responded(method, route, reply.statusCode, reply.elapsedTime);
     logger.debug(
       { requestId: request.id, method, url: request.url, status: reply.statusCode, ms: reply.elapsedTime },
       'an HTTP request was answered',

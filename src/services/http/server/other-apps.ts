@@ -38,21 +38,21 @@ export function serveOtherApp(app: FastifyInstance, options: BaseAppOptions, { n
   const listeners = server.listeners('request');
   let loading: Promise<FastifyInstance> | undefined;
   server.removeAllListeners('request');
-  server.on('request', (request: IncomingMessage, answer: ServerResponse) => {
+  server.on('request', (request: IncomingMessage, response: ServerResponse) => {
     // Requests to proxies begin with the host.
     if (!wants((request.url ?? '').replace(/^https?:\/\/[^/]*/, ''), request)) {
-      for (const listener of listeners) listener.call(server, request, answer);
+      for (const listener of listeners) listener.call(server, request, response);
       return;
     }
     loading ??= load(options);
     loading.then(
       (other) => {
         // Its hooks wait for the connection's close event, which they would miss.
-        if (!request.socket.destroyed) other.routing(request, answer);
+        if (!request.socket.destroyed) other.routing(request, response);
       },
       (err) => {
         options.context.logger.error({ err }, `the ${name} could not be loaded`);
-        answer.writeHead(500).end();
+        response.writeHead(500).end();
       },
     );
   });

@@ -21,22 +21,22 @@ export function watchPipelined(server: Server, scheduler: Scheduler): (socket: C
   const unfinishedOf = new WeakMap<Connection, Set<ServerResponse>>();
   const listeners = server.listeners('request');
   server.removeAllListeners('request');
-  server.on('request', (request: IncomingMessage, answer: ServerResponse) => {
+  server.on('request', (request: IncomingMessage, response: ServerResponse) => {
     const socket: Connection = request.socket;
     let unfinished = unfinishedOf.get(socket);
     if (unfinished === undefined) {
       unfinished = closedWith(socket);
       unfinishedOf.set(socket, unfinished);
     }
-    const answers = unfinished.add(answer);
-    answer.once('close', () => answers.delete(answer));
-    if (answers.size > MAX_UNFINISHED) {
+    const responses = unfinished.add(response);
+    response.once('close', () => responses.delete(response));
+    if (responses.size > MAX_UNFINISHED) {
       socket.destroy();
       stopParsing(socket);
       return;
     }
     scheduler.wait('http', () => {
-      if (!socket.destroyed) for (const listener of listeners) listener.call(server, request, answer);
+      if (!socket.destroyed) for (const listener of listeners) listener.call(server, request, response);
     });
   });
   return (socket) => {
@@ -46,21 +46,21 @@ export function watchPipelined(server: Server, scheduler: Scheduler): (socket: C
 }
 
 /** Resolves when earlier answers on the connection were sent, or when it has closed. */
-export function turnOf(answer: ServerResponse): Promise<void> {
-  if (answer.socket !== null || answer.destroyed) return Promise.resolve();
+export function turnOf(response: ServerResponse): Promise<void> {
+  if (response.socket !== null || response.destroyed) return Promise.resolve();
   return new Promise((resolve) => {
-    answer.once('socket', resolve);
-    answer.once('close', resolve);
+    response.once('socket', resolve);
+    response.once('close', resolve);
   });
 }
 
 function closedWith(socket: Connection): Set<ServerResponse> {
   const unfinished = new Set<ServerResponse>();
   socket.once('close', () => {
-    for (const answer of unfinished) {
-      if (answer.socket !== null) continue;
-      answer.destroy();
-      answer.emit('close');
+    for (const response of unfinished) {
+      if (response.socket !== null) continue;
+      response.destroy();
+      response.emit('close');
     }
   });
   return unfinished;

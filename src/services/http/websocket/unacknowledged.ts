@@ -8,7 +8,7 @@ const MAX_MESSAGES = 1000;
 const MAX_BYTES = 1024 * 1024;
 /** The delay before a rejected message is delivered again. It doubles each time. */
 const FIRST_DELAY_MS = 100;
-const LONGEST_DELAY_MS = 10_000;
+const MAX_DELAY_MS = 10_000;
 
 interface Entry extends Delivery {
   redelivery: number;
@@ -56,7 +56,7 @@ export class Unacknowledged {
   refuse(id: string, nowMs: number): boolean {
     const entry = this.#entries.get(id);
     if (entry === undefined || entry.dueMs !== null) return false;
-    entry.dueMs = nowMs + Math.min(FIRST_DELAY_MS * 2 ** entry.redelivery, LONGEST_DELAY_MS);
+    entry.dueMs = nowMs + Math.min(FIRST_DELAY_MS * 2 ** entry.redelivery, MAX_DELAY_MS);
     entry.redelivery++;
     this.#refused.add(entry);
     return true;

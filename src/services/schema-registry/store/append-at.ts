@@ -39,14 +39,14 @@ export async function appendAt(
   const topicData = [{ name: place.topic, partitionData: [{ index: place.partition, records: batch }] }];
   const body = { transactionalId: null, acks: -1, timeoutMs: TIMEOUT_MS, topicData };
   const { responses } = await cluster.toLeader(leader, [place], PRODUCE, body, { maxVersion: PRODUCE_VERSION });
-  const answer = responses[0]!.partitionResponses[0]!;
+  const response = responses[0]!.partitionResponses[0]!;
   // The other writer's batch has another number of records.
-  if (answer.errorCode === ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER) return false;
-  if (answer.errorCode !== ErrorCode.NONE) cluster.forgetLeader(place.topic, place.partition);
-  throwIfFailed(answer, `Produce to ${place.topic}`);
+  if (response.errorCode === ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER) return false;
+  if (response.errorCode !== ErrorCode.NONE) cluster.forgetLeader(place.topic, place.partition);
+  throwIfFailed(response, `Produce to ${place.topic}`);
   // The leader acknowledges a duplicate with the offset of the original, so only the log tells whose batch it has.
   for (let at = 0; at < records.length; ) {
-    const { messages } = await readFrom(cluster, place, answer.baseOffset + at);
+    const { messages } = await readFrom(cluster, place, response.baseOffset + at);
     if (messages.length === 0) return false;
     for (const found of messages.slice(0, records.length - at)) {
       const { key, value } = records[at++]!;

@@ -13,7 +13,7 @@ import { RegistryState } from './state.ts';
 import { checkCompacted, createTopic, topicIdOf, untilKnownEverywhere } from './topic.ts';
 
 /** Longer than the election of a leader, shorter than the time-outs of Confluent's clients. */
-const PATIENCE_MS = 20_000;
+const TIMEOUT_MS = 20_000;
 
 /** The outcome of a request: records to append, and the answer once they are committed. */
 export interface Decision<T> {
@@ -51,7 +51,7 @@ export class SchemaStore {
   read(
     cluster: Cluster,
     suffices: (state: RegistryState) => boolean = () => false,
-    patienceMs = PATIENCE_MS,
+    patienceMs = TIMEOUT_MS,
   ): Promise<RegistryState> {
     return retryingUnlessThrottled(
       cluster,
@@ -74,7 +74,7 @@ export class SchemaStore {
   change<T>(cluster: Cluster, decide: (state: RegistryState) => Decision<T> | Promise<Decision<T>>): Promise<T> {
     const { clock } = cluster.ports;
     const { topic } = this.#place;
-    const endMs = clock.monotonic() + PATIENCE_MS;
+    const endMs = clock.monotonic() + TIMEOUT_MS;
     const retrying = <R>(work: () => Promise<R>): Promise<R> =>
       retryingUnlessThrottled(cluster, work, endMs - clock.monotonic());
     const changed = this.#changing.then(async () => {

@@ -19,9 +19,9 @@ async function pair() {
 describe('a consumer group', () => {
   it('gives the first member all partitions in its first answer', async () => {
     const fixture = await ConsumerFixture.start({ orders: 3, payments: 2, others: 1 });
-    const answer = await fixture.enter('a', { subscribedTopicNames: ['payments', 'orders'] });
-    expect([answer.memberId, answer.memberEpoch]).toEqual(['a', 2]);
-    expect(assignmentOf(answer)).toBe('orders 0 1 2, payments 0 1');
+    const response = await fixture.enter('a', { subscribedTopicNames: ['payments', 'orders'] });
+    expect([response.memberId, response.memberEpoch]).toEqual(['a', 2]);
+    expect(assignmentOf(response)).toBe('orders 0 1 2, payments 0 1');
     const next = await fixture.report('a', 2, 'orders 0 1 2, payments 0 1');
     expect([next.memberEpoch, assignmentOf(next)]).toEqual([2, null]);
     expect(await fixture.overview()).toEqual({ groupState: 'Stable', a: 'orders 0 1 2, payments 0 1' });

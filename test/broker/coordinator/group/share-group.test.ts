@@ -24,10 +24,10 @@ async function start(partitions = 2, config: Partial<GroupCoordinatorConfig> = {
       rackId: null,
       subscribedTopicNames: memberEpoch === 0 ? ['jobs'] : null,
     };
-    const answer = await share.heartbeat(request, { clientId: 'client', clientHost: '/127.0.0.1' });
-    epochs.set(memberId, Math.max(answer.memberEpoch, 0));
+    const response = await share.heartbeat(request, { clientId: 'client', clientHost: '/127.0.0.1' });
+    epochs.set(memberId, Math.max(response.memberEpoch, 0));
     await settled();
-    return answer;
+    return response;
   };
   const calls = () => fixture.persister.calls.splice(0).map((call) => call.replace(JOBS, 'jobs'));
   const assignments = async () =>
@@ -41,7 +41,7 @@ function hold({ persister }: ConsumerFixture): () => Promise<void> {
   const released = new Promise<void>((resolve) => {
     release = resolve;
   });
-  persister.answer = () => released;
+  persister.response = () => released;
   return () => {
     release();
     return settled();
@@ -55,8 +55,8 @@ it('a member gets partitions only when they have state, and asks often until the
   expect(await beat()).toMatchObject({ assignment: null, heartbeatIntervalMs: expect.closeTo(100, -1) });
   expect(calls()).toEqual(['initialize jobs-0 in 2 at -1', 'initialize jobs-1 in 2 at -1']);
   await release();
-  const answer = await beat();
-  expect([assignmentOf(answer), answer.heartbeatIntervalMs]).toEqual(['jobs 0 1', 2000]);
+  const response = await beat();
+  expect([assignmentOf(response), response.heartbeatIntervalMs]).toEqual(['jobs 0 1', 2000]);
   await fixture.setTopics({ jobs: 3 });
   await beat();
   expect(calls()).toEqual(['initialize jobs-2 in 4 at 0']);
@@ -88,10 +88,10 @@ it('an assignment that changes within an epoch is resent until the next epoch is
 
 it('a topic whose initialization fails in part is tried again as a new one, after a pause and in a later epoch', async () => {
   const { fixture, beat, calls } = await start();
-  fixture.persister.answer = async ({ partition }) => (partition === 1 ? away() : undefined);
+  fixture.persister.response = async ({ partition }) => (partition === 1 ? away() : undefined);
   await beat();
   calls();
-  fixture.persister.answer = async () => {};
+  fixture.persister.response = async () => {};
   expect([assignmentOf(await beat()), calls()]).toEqual([null, []]);
   await fixture.clock.advance(1000);
   await beat();
@@ -101,10 +101,10 @@ it('a topic whose initialization fails in part is tried again as a new one, afte
 
 it('a repeated initialization keeps the state of partitions that were read meanwhile', async () => {
   const { fixture, beat, calls } = await start();
-  fixture.persister.answer = async ({ partition }) => (partition === 1 ? away() : undefined);
+  fixture.persister.response = async ({ partition }) => (partition === 1 ? away() : undefined);
   await beat();
   calls();
-  fixture.persister.answer = async () => {};
+  fixture.persister.response = async () => {};
   vi.spyOn(fixture.persister, 'readSummary').mockImplementation(async ({ partition }) => {
     const progress = partition === 0 ? 7 : -1;
     return { stateEpoch: 2, leaderEpoch: 0, startOffset: progress, deliveryCompleteCount: progress };
@@ -133,10 +133,10 @@ it('a group stays until all its state is deleted', async () => {
   const { fixture, beat, calls } = await start();
   await beat();
   await beat('a', -1);
-  fixture.persister.answer = away;
+  fixture.persister.response = away;
   expect(await fixture.delete()).toBe('COORDINATOR_NOT_AVAILABLE');
   calls();
-  fixture.persister.answer = async () => {};
+  fixture.persister.response = async () => {};
   expect(await fixture.list()).toEqual([
     { groupId: GROUP, protocolType: 'share', groupType: 'share', groupState: 'Empty' },
   ]);

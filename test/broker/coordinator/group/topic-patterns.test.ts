@@ -8,7 +8,7 @@ const golden: { readonly topics: readonly string[]; readonly patterns: Readonly<
   readFileSync(new URL('../../../golden/topic-patterns.json', import.meta.url), 'utf8'),
 );
 
-async function answer(pattern: string): Promise<string> {
+async function response(pattern: string): Promise<string> {
   const failure = await validatePattern(matchRe2, pattern);
   if (failure !== null) return failure.error === 'INVALID_REGULAR_EXPRESSION' ? failure.message : failure.error;
   const matching = (await resolvePatterns(matchRe2, [pattern], new Set(golden.topics))).get(pattern)!;
@@ -28,8 +28,8 @@ test('patterns match the same topics as in Apache Kafka, and invalid ones get th
   for (const [pattern, fault] of Object.entries(described)) {
     expected[pattern] = `SubscribedTopicRegex \`${pattern}\` is not a valid regular expression: ${fault}.`;
   }
-  const answers = await Promise.all(Object.keys(expected).map(async (pattern) => [pattern, await answer(pattern)]));
-  expect(Object.fromEntries(answers)).toEqual(expected);
+  const responses = await Promise.all(Object.keys(expected).map(async (pattern) => [pattern, await response(pattern)]));
+  expect(Object.fromEntries(responses)).toEqual(expected);
 });
 
 test('a pattern that only Apache Kafka accepts matches nothing, and the others still match', async () => {

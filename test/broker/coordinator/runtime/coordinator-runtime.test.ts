@@ -12,11 +12,11 @@ describe('coordinator runtime', () => {
     const { runtime, writer, read } = counters();
     await runtime.elect(0, 0);
     writer.commitsAtOnce = false;
-    const answer = runtime.write('add', 0, add('a'));
-    expect(await outcome(answer)).toBe('pending');
+    const response = runtime.write('add', 0, add('a'));
+    expect(await outcome(response)).toBe('pending');
     expect(await read('a')).toBeUndefined();
     writer.commit(0);
-    expect(await outcome(answer)).toBe(1);
+    expect(await outcome(response)).toBe(1);
     expect(await read('a')).toBe(1);
   });
 
@@ -24,23 +24,23 @@ describe('coordinator runtime', () => {
     const { runtime, writer } = counters();
     await runtime.elect(0, 0);
     writer.commitsAtOnce = false;
-    const answers = [runtime.write('add', 0, add('a')), runtime.write('add', 0, add('a'))];
+    const responses = [runtime.write('add', 0, add('a')), runtime.write('add', 0, add('a'))];
     await settled();
     writer.commit(0);
-    expect(await Promise.all(answers)).toEqual([1, 2]);
+    expect(await Promise.all(responses)).toEqual([1, 2]);
   });
 
   it('collects operations in the next batch while one is being written', async () => {
     const { runtime, writer } = counters();
     await runtime.elect(0, 0);
     writer.holdsAppends = true;
-    const answers = [1, 2, 3].map(() => runtime.write('add', 0, add('a')));
+    const responses = [1, 2, 3].map(() => runtime.write('add', 0, add('a')));
     await settled();
     expect(writer.appends).toHaveLength(1);
     writer.releaseNext();
     await settled();
     writer.releaseNext();
-    expect(await Promise.all(answers)).toEqual([1, 2, 3]);
+    expect(await Promise.all(responses)).toEqual([1, 2, 3]);
     expect(writer.appends.map(({ batch }) => new BatchView(batch).count)).toEqual([1, 2]);
   });
 
@@ -66,11 +66,11 @@ describe('coordinator runtime', () => {
   it('starts another batch when one is full, whatever the linger', async () => {
     const { runtime, writer } = counters({ appendLingerMs: 1000, maxBatchBytes: 61 + 3 * 45 });
     await runtime.elect(0, 0);
-    const answers = [1, 2, 3, 4, 5, 6, 7].map(() => runtime.write('add', 0, add('12345678')));
+    const responses = [1, 2, 3, 4, 5, 6, 7].map(() => runtime.write('add', 0, add('12345678')));
     await settled();
     expect(writer.appends.map(({ batch }) => new BatchView(batch).count)).toEqual([3, 3]);
-    expect(await outcome(answers[5]!)).toBe(6);
-    expect(await outcome(answers[6]!)).toBe('pending');
+    expect(await outcome(responses[5]!)).toBe(6);
+    expect(await outcome(responses[6]!)).toBe('pending');
   });
 
   it('refuses records that no batch can hold, and spreads those that may be divided', async () => {
@@ -91,7 +91,7 @@ describe('coordinator runtime', () => {
     await runtime.write('add', 0, add('a', 10));
     writer.holdsAppends = true;
     const errors: unknown[] = [];
-    const answers = [1, 2, 3].map(() =>
+    const responses = [1, 2, 3].map(() =>
       later(
         runtime.write('add', 0, (shard) => ({
           ...add('a')(shard),
@@ -101,7 +101,7 @@ describe('coordinator runtime', () => {
     );
     await settled();
     writer.failNext(refused);
-    for (const answer of answers) expect(await outcome(answer)).toBe('NOT_LEADER_OR_FOLLOWER');
+    for (const response of responses) expect(await outcome(response)).toBe('NOT_LEADER_OR_FOLLOWER');
     expect(errors).toEqual([1, 2, 3].map(() => ['NOT_LEADER_OR_FOLLOWER', 10]));
     expect(shards[0]!.events).toEqual(['loaded', 'reverted']);
     expect(writer.appends).toHaveLength(2);
@@ -236,7 +236,7 @@ describe('coordinator runtime', () => {
     runtime.resign(0, 3);
     expect(runtime.state(0)).toBe('ACTIVE');
     runtime.resign(0, 4);
-    for (const answer of [written, writing, open]) expect(await outcome(answer)).toBe('NOT_COORDINATOR');
+    for (const response of [written, writing, open]) expect(await outcome(response)).toBe('NOT_COORDINATOR');
     writer.releaseNext();
     await settled();
     expect(shards[0]!.events).toEqual(['loaded', 'unloaded']);
@@ -271,10 +271,10 @@ describe('coordinator runtime', () => {
     const { runtime, writer } = counters();
     await runtime.elect(0, 0);
     writer.commitsAtOnce = false;
-    const answer = runtime.write('add', 0, add('a'));
-    expect(await outcome(answer)).toBe('pending');
+    const response = runtime.write('add', 0, add('a'));
+    expect(await outcome(response)).toBe('pending');
     runtime.stopWaiting();
-    expect(await outcome(answer)).toBe('NOT_COORDINATOR');
+    expect(await outcome(response)).toBe('NOT_COORDINATOR');
     expect(await outcome(runtime.write('add', 0, add('a')))).toBe('NOT_COORDINATOR');
     writer.commitsAtOnce = true;
     expect(await outcome(runtime.write('add', 0, add('a')))).toBe(3);

@@ -16,7 +16,7 @@ interface Sent {
   readonly brokerId: number;
   readonly name: string;
   readonly body: Decoded<typeof writeShareGroupStateRequest>;
-  answer(error?: ErrorName): void;
+  response(error?: ErrorName): void;
   fail(): void;
 }
 
@@ -44,14 +44,14 @@ function start(coordinator: number | null = 2) {
   ) =>
     new Promise<Decoded<Res>>((resolve, reject) => {
       const body = asMessage(writeShareGroupStateRequest, request);
-      const answer = (error: ErrorName = 'NONE'): void => {
+      const response = (error: ErrorName = 'NONE'): void => {
         const results = body.topics.map(({ topicId, partitions }) => ({
           topicId,
           partitions: partitions.map(({ partition }) => ({ partition, errorCode: ErrorCode[error] })),
         }));
         resolve(asMessage(api[1], { results }));
       };
-      sent.push({ brokerId, name: api[0].name, body, answer, fail: () => reject(new Error('connection refused')) });
+      sent.push({ brokerId, name: api[0].name, body, response, fail: () => reject(new Error('connection refused')) });
     });
   const persister = new ClusterPersister({ clock, send, image: () => image, createStateTopic: async () => moveTo(3) });
   const key = (partition = 0, groupId = 'g') => ({ groupId, topicId: topicId('jobs'), partition });
@@ -78,8 +78,8 @@ it('calls of one turn share a request for each group', async () => {
     ['g', 2],
     ['other', 1],
   ]);
-  sent[0]!.answer();
-  sent[1]!.answer('FENCED_LEADER_EPOCH');
+  sent[0]!.response();
+  sent[1]!.response('FENCED_LEADER_EPOCH');
   expect(await Promise.all(results)).toEqual(['NONE', 'NONE', 'FENCED_LEADER_EPOCH']);
 });
 
@@ -92,7 +92,7 @@ it('calls for a share partition keep their order through retries, and waiting wr
     expect(others).toEqual([]);
     const { startOffset, stateBatches } = request!.body.topics[0]!.partitions[0]!;
     seen.push(`${request!.name.slice(0, 5)} ${startOffset}: ${stateBatches.map(({ firstOffset }) => firstOffset)}`);
-    request!.answer(error);
+    request!.response(error);
   }
   expect(seen).toEqual(['Write 1: 1', 'Write 1: 1', 'Write 3: 3,2', 'Write 4: 4', 'Delet 0: ']);
   expect(new Set(await Promise.all(results))).toEqual(new Set(['NONE']));
@@ -104,7 +104,7 @@ it('summaries do not delay writes, and those that wait share a request', async (
   for (const names of [['ReadS', 'Write'], ['ReadS']]) {
     const sent = await during();
     expect(sent.map(({ name }) => name.slice(0, 5))).toEqual(names);
-    for (const request of sent) request.answer();
+    for (const request of sent) request.response();
   }
   expect(new Set(await Promise.all(results))).toEqual(new Set(['NONE']));
 });
@@ -122,24 +122,24 @@ it('a call leaves a silent coordinator when another takes over, and a late answe
   expect(await during(5000)).toEqual([]);
   moveTo(3);
   const [toNext] = await during(300);
-  toSilent!.answer();
+  toSilent!.response();
   await settled();
-  toNext!.answer('FENCED_STATE_EPOCH');
+  toNext!.response('FENCED_STATE_EPOCH');
   expect([toNext!.brokerId, await result]).toEqual([3, 'FENCED_STATE_EPOCH']);
 });
 
 it('the first call creates the topic, and waits for a coordinator whose metadata is behind', async () => {
   const { write, during } = start(null);
   const result = write(1);
-  (await during(10))[0]!.answer('UNKNOWN_TOPIC_OR_PARTITION');
-  (await during(10))[0]!.answer();
+  (await during(10))[0]!.response('UNKNOWN_TOPIC_OR_PARTITION');
+  (await during(10))[0]!.response();
   expect(await result).toBe('NONE');
 });
 
 it('a partition that does not exist is refused at once', async () => {
   const { key, write, during } = start();
   const result = write(1, key(9));
-  (await during())[0]!.answer('UNKNOWN_TOPIC_OR_PARTITION');
+  (await during())[0]!.response('UNKNOWN_TOPIC_OR_PARTITION');
   expect(await result).toBe('UNKNOWN_TOPIC_OR_PARTITION');
 });
 

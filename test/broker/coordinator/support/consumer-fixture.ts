@@ -1,6 +1,6 @@
 import { type ErrorName, toKafkaError } from '../../../../protocol/errors.ts';
 import type { GroupCoordinatorConfig } from '../../../../src/broker/coordinator/group/config.ts';
-import type { Heartbeat, HeartbeatAnswer } from '../../../../src/broker/coordinator/group/consumer/request.ts';
+import type { Heartbeat, HeartbeatResult } from '../../../../src/broker/coordinator/group/consumer/request.ts';
 import {
   type Change,
   emptyImage,
@@ -78,7 +78,7 @@ export class ConsumerFixture extends GroupFixture {
     request: Partial<Heartbeat> = {},
     mayDescribe: (topic: string) => boolean = () => true,
     clientId = 'client',
-  ): Promise<HeartbeatAnswer> {
+  ): Promise<HeartbeatResult> {
     const heartbeat: Heartbeat = {
       groupId: GROUP,
       memberId,
@@ -97,19 +97,19 @@ export class ConsumerFixture extends GroupFixture {
   }
 
   /** Joins, or joins again. */
-  enter(memberId: string, request: Partial<Heartbeat> = {}, clientId?: string): Promise<HeartbeatAnswer> {
+  enter(memberId: string, request: Partial<Heartbeat> = {}, clientId?: string): Promise<HeartbeatResult> {
     const topics = request.subscribedTopicRegex === undefined ? ['orders'] : null;
     const first = { rebalanceTimeoutMs: 60_000, subscribedTopicNames: topics, topicPartitions: [], ...request };
     return this.beat(memberId, 0, first, undefined, clientId);
   }
 
   /** Reports these partitions. */
-  report(memberId: string, memberEpoch: number, partitions: Partitions): Promise<HeartbeatAnswer> {
+  report(memberId: string, memberEpoch: number, partitions: Partitions): Promise<HeartbeatResult> {
     return this.beat(memberId, memberEpoch, { topicPartitions: parsePartitions(partitions) });
   }
 
-  refusal(answer: Promise<HeartbeatAnswer>): Promise<ErrorName> {
-    return answer.then(
+  refusal(response: Promise<HeartbeatResult>): Promise<ErrorName> {
+    return response.then(
       () => 'NONE',
       (failure: unknown) => toKafkaError(failure).error,
     );
@@ -144,6 +144,6 @@ export function textOf(
 }
 
 /** The assignment in an answer; null if it has not changed. */
-export function assignmentOf({ assignment }: HeartbeatAnswer): Partitions | null {
+export function assignmentOf({ assignment }: HeartbeatResult): Partitions | null {
   return assignment === null ? null : textOf(assignment.topicPartitions);
 }

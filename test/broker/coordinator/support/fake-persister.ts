@@ -5,16 +5,16 @@ export class FakePersister implements Persister {
   /** "initialize TOPIC-0 in 2 at -1" and "delete TOPIC-0". */
   readonly calls: string[] = [];
   /** Decides how a call ends. */
-  answer: (key: SharePartitionKey) => Promise<void> = async () => {};
+  response: (key: SharePartitionKey) => Promise<void> = async () => {};
 
   initialize(key: SharePartitionKey, stateEpoch: number, startOffset: number): Promise<void> {
     this.calls.push(`initialize ${key.topicId}-${key.partition} in ${stateEpoch} at ${startOffset}`);
-    return this.answer(key);
+    return this.response(key);
   }
 
   delete(key: SharePartitionKey): Promise<void> {
     this.calls.push(`delete ${key.topicId}-${key.partition}`);
-    return this.answer(key);
+    return this.response(key);
   }
 
   async readSummary(_key: SharePartitionKey): Promise<StateSummary> {

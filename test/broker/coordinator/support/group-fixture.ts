@@ -259,8 +259,8 @@ function splitKey(key: string): { topic: string; partition: number } {
   return { topic: key.slice(0, at), partition: Number(key.slice(at + 1)) };
 }
 
-export function errorOf(answer: Promise<unknown>): Promise<ErrorName> {
-  return answer.then(
+export function errorOf(response: Promise<unknown>): Promise<ErrorName> {
+  return response.then(
     () => 'NONE',
     (failure: unknown) => toKafkaError(failure).error,
   );

@@ -2,7 +2,7 @@ import { type ErrorName, toKafkaError } from '../../../../protocol/errors.ts';
 import type { Timer } from '../../../../src/common/platform/clock.ts';
 import type { Random } from '../../../../src/common/platform/random.ts';
 import type { ConsumerFixture } from './consumer-fixture.ts';
-import type { Answer, Protocol, Sender } from './simulated-protocols.ts';
+import type { HandlerResponse, Protocol, Sender } from './simulated-protocols.ts';
 
 const SESSION_MS = 45_000;
 const RETRY_MS = 100;
@@ -83,9 +83,9 @@ export class SimulatedConsumer {
   async #beat(): Promise<void> {
     const sentMs = this.#fixture.clock.monotonic();
     const reported = this.keepsPartitions ? this.#assigned : this.owned;
-    let answer: Answer;
+    let response: HandlerResponse;
     try {
-      answer = await this.#protocol.beat(this.#fixture, this.sender, this.#epoch, this.#sendsAll ? reported : null);
+      response = await this.#protocol.beat(this.#fixture, this.sender, this.#epoch, this.#sendsAll ? reported : null);
     } catch (failure) {
       if (this.isAlive) this.#refused(toKafkaError(failure).error);
       return;
@@ -99,10 +99,10 @@ export class SimulatedConsumer {
       return;
     }
     this.#sendsAll = false;
-    this.#epoch = answer.memberEpoch;
-    this.#beatAfter(answer.heartbeatIntervalMs);
-    if (answer.assigned === null) return;
-    this.#assigned = answer.assigned;
+    this.#epoch = response.memberEpoch;
+    this.#beatAfter(response.heartbeatIntervalMs);
+    if (response.assigned === null) return;
+    this.#assigned = response.assigned;
     this.#promote();
     this.#reconcile();
   }

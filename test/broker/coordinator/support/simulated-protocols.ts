@@ -10,7 +10,7 @@ export interface Sender {
   readonly processId: string;
 }
 
-export interface Answer {
+export interface HandlerResponse {
   readonly memberEpoch: number;
   readonly heartbeatIntervalMs: number;
   /** Null if it has not changed. */
@@ -24,7 +24,12 @@ export type Topics = Record<'orders' | 'payments' | 'store', number>;
 export interface Protocol {
   readonly config: Partial<GroupCoordinatorConfig>;
   /** @param owned null for a heartbeat that reports nothing */
-  beat(fixture: ConsumerFixture, sender: Sender, epoch: number, owned: Iterable<string> | null): Promise<Answer>;
+  beat(
+    fixture: ConsumerFixture,
+    sender: Sender,
+    epoch: number,
+    owned: Iterable<string> | null,
+  ): Promise<HandlerResponse>;
   describe(fixture: ConsumerFixture): Promise<{ readonly groupState: string; readonly members: readonly unknown[] }>;
   /** What nobody else may claim while the member has the item. */
   claimsOf(sender: Sender, item: string): string[];
@@ -53,11 +58,11 @@ export function consumerProtocol(): Protocol {
         subscribedTopicNames: ['orders', 'payments'],
         topicPartitions,
       };
-      const answer = await fixture.beat(memberId, epoch, { instanceId, ...report });
-      const assigned = answer.assignment?.topicPartitions.flatMap(({ topicId, partitions }) =>
+      const response = await fixture.beat(memberId, epoch, { instanceId, ...report });
+      const assigned = response.assignment?.topicPartitions.flatMap(({ topicId, partitions }) =>
         partitions.map((partition) => `${textOf([{ topicId, partitions: [] }])}-${partition}`),
       );
-      return { ...answer, assigned: assigned ?? null };
+      return { ...response, assigned: assigned ?? null };
     },
     describe: ({ coordinator }) => coordinator.describeConsumerGroup(GROUP),
     claimsOf: (_sender, item) => [item],
@@ -81,8 +86,8 @@ export function streamsProtocol(): Protocol {
     async beat(fixture, { memberId, instanceId, processId }, epoch, owned) {
       const first = epoch === 0 ? { rebalanceTimeoutMs: 60_000, topology: TOPOLOGY, processId } : null;
       const request = { instanceId, ...first, ...(owned && reportOf(owned)) };
-      const answer = await new StreamsMembers(fixture).beat(memberId, epoch, request);
-      return { ...answer, assigned: tasksOf(answer) };
+      const response = await new StreamsMembers(fixture).beat(memberId, epoch, request);
+      return { ...response, assigned: tasksOf(response) };
     },
     describe: ({ coordinator }) => coordinator.describeStreamsGroup(GROUP),
     claimsOf({ processId }, item) {

@@ -59,13 +59,13 @@ type TaskList = readonly {
 }[];
 
 /** See `reportOf`. Null if the answer has no tasks. */
-export function tasksOf(answer: {
+export function tasksOf(response: {
   readonly activeTasks?: TaskList | null | undefined;
   readonly standbyTasks?: TaskList | null | undefined;
 }): string[] | null {
   const named = (role: string, list: TaskList) =>
     list.flatMap(({ subtopologyId, partitions = [] }) => partitions.map((each) => `${role}${subtopologyId}_${each}`));
-  const { activeTasks, standbyTasks } = answer;
+  const { activeTasks, standbyTasks } = response;
   return activeTasks && standbyTasks ? [...named('a', activeTasks), ...named('s', standbyTasks)] : null;
 }
 
@@ -99,8 +99,8 @@ export class StreamsMembers {
       ...request,
     };
     const client = { clientId: 'client', clientHost: '/127.0.0.1', knowsMissingTags: true };
-    const { answer } = await this.#fixture.coordinator.streamsHeartbeat(heartbeat, client);
-    return { ...answer, tasks: tasksOf(answer)?.join(' ') ?? null };
+    const { response } = await this.#fixture.coordinator.streamsHeartbeat(heartbeat, client);
+    return { ...response, tasks: tasksOf(response)?.join(' ') ?? null };
   }
 
   /** Joins, or joins again. */

@@ -36,7 +36,7 @@ function warningsLogger(lines: string[]): Logger {
 
 interface HeldMarker {
   readonly marker: TransactionMarker;
-  answer(errors: MarkerErrors): void;
+  response(errors: MarkerErrors): void;
   fail(failure: Error): void;
 }
 
@@ -56,11 +56,11 @@ export class FakeMarkers implements MarkerChannel {
   write(_brokerId: number, marker: TransactionMarker): Promise<MarkerErrors> {
     this.written.push(marker);
     if (!this.holds) return Promise.resolve(this.#errors(marker));
-    return new Promise((answer, fail) => this.held.push({ marker, answer, fail }));
+    return new Promise((response, fail) => this.held.push({ marker, response, fail }));
   }
 
   release(): void {
-    for (const { marker, answer } of this.held.splice(0)) answer(this.#errors(marker));
+    for (const { marker, response } of this.held.splice(0)) response(this.#errors(marker));
   }
 
   #errors({ partitions }: TransactionMarker): MarkerErrors {

@@ -29,14 +29,14 @@ describe('EndTxn with transaction.version 2', () => {
         const fixture = await TransactionFixture.elected();
         const { current, previous } = await inState(fixture, state, 2);
         const asked = isRepeated ? previous : current;
-        let answer: ProducerIdentity | undefined;
+        let response: ProducerIdentity | undefined;
         const error = await errorOf(
           fixture.end(asked, committed).then((identity) => {
-            answer = identity;
+            response = identity;
           }),
         );
-        const isBump = answer !== undefined && answer.producerEpoch === current.producerEpoch + 1;
-        if (error === 'NONE' && !isBump) expect(answer).toEqual(current);
+        const isBump = response !== undefined && response.producerEpoch === current.producerEpoch + 1;
+        if (error === 'NONE' && !isBump) expect(response).toEqual(current);
         outcomes.push(isBump ? 'bump' : error);
       }
     }

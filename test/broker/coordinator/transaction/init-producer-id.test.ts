@@ -67,11 +67,11 @@ describe('InitProducerId', () => {
     ['a prepared transaction to keep', { keepPreparedTransaction: true }, 'UNSUPPORTED_VERSION'],
   ])('refuses %s', async (_what, request, error) => {
     const { coordinator } = await TransactionFixture.elected();
-    const answer = coordinator.initProducerId({
+    const response = coordinator.initProducerId({
       ...{ transactionalId: ID, transactionTimeoutMs: 60_000, current: null },
       ...{ enableTwoPhaseCommit: false, keepPreparedTransaction: false },
       ...request,
     });
-    expect(await errorOf(answer)).toBe(error);
+    expect(await errorOf(response)).toBe(error);
   });
 });

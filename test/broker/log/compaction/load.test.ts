@@ -58,9 +58,9 @@ async function loadUntilCrash({ fs, clock, random, flushMessages }: Bench, run: 
     const value = `v${run.sent++}`;
     const record = { timestamp: NOW, key: Buffer.from(key), value: Buffer.from(value) };
     const batch = buildBatch([record, { ...record, key: Buffer.from('other') }]);
-    const answer = append(log, batch).catch(() => undefined);
+    const response = append(log, batch).catch(() => undefined);
     await clock.advance(1);
-    const info = await answer;
+    const info = await response;
     if (info === undefined) continue;
     run.acknowledged.set(key, { offset: info.baseOffset, value });
     log.updateHighWatermark(log.logEndOffset);

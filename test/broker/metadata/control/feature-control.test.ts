@@ -23,7 +23,7 @@ function refusal(controllers: Record<string, number>, broker = NEW): string | un
       features: supporting(level),
     }),
   );
-  cluster.apply({ records, answer: null });
+  cluster.apply({ records, response: null });
   const updates = [{ feature: METADATA_VERSION, level: NEW, upgradeType: UpgradeType.UPGRADE }];
   try {
     updateFeatures(cluster.state, STATIC_QUORUM, { updates, validateOnly: false });

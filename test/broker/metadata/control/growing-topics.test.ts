@@ -16,10 +16,10 @@ class GrowingCluster extends TestCluster {
     super({ config: { growingTopics, ...config.config } });
   }
 
-  override apply<T>(decision: Parameters<TestCluster['apply']>[0] & { readonly answer: T }): T {
+  override apply<T>(decision: Parameters<TestCluster['apply']>[0] & { readonly response: T }): T {
     super.apply(decision);
-    super.apply({ records: followingChanges(this.state, this.delta, this.config), answer: null });
-    return decision.answer;
+    super.apply({ records: followingChanges(this.state, this.delta, this.config), response: null });
+    return decision.response;
   }
 
   createState(...assignments: (readonly number[])[]): void {

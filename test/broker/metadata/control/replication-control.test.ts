@@ -313,9 +313,9 @@ describe('a controlled shutdown', () => {
   it('is written before the leaderships move', () => {
     const test = cluster([0, 1, 2]);
     test.createTopic('foo', [0, 1, 2]);
-    const { records, answer } = test.heartbeat(0, { wantShutDown: true });
+    const { records, response } = test.heartbeat(0, { wantShutDown: true });
     expect(records.map(({ type }) => type)).toEqual(['BrokerRegistrationChangeRecord', 'PartitionChangeRecord']);
-    expect(answer).toEqual({ isCaughtUp: true, isFenced: false, inControlledShutdown: true, shouldShutDown: false });
+    expect(response).toEqual({ isCaughtUp: true, isFenced: false, inControlledShutdown: true, shouldShutDown: false });
     expect(test.state.brokers.get(0)).toMatchObject({ inControlledShutdown: true, fenced: false });
     expect(test.partition('foo')).toMatchObject({ leader: 1, isr: [1, 2] });
   });

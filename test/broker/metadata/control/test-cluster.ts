@@ -54,14 +54,14 @@ export class TestCluster {
     ({ image: this.state, delta: this.delta } = builder.build({ offset: 0, epoch: 1, controllerId: 1 }));
   }
 
-  apply<T>({ records, answer }: { readonly records: readonly MetadataRecord[]; readonly answer: T }): T {
+  apply<T>({ records, response }: { readonly records: readonly MetadataRecord[]; readonly response: T }): T {
     const builder = new ImageBuilder(this.state);
     for (const record of records) builder.replay(record);
     const { epoch, controllerId, offset } = this.state;
     const built = builder.build({ offset: offset + records.length, epoch, controllerId });
     this.state = built.image;
     this.delta = built.delta;
-    return answer;
+    return response;
   }
 
   /** The broker's epoch is 100 more than its id. */
@@ -104,7 +104,7 @@ export class TestCluster {
   }
 
   fence(...brokerIds: number[]): void {
-    for (const id of brokerIds) this.apply({ records: fenceBroker(this.state, this.config, id), answer: null });
+    for (const id of brokerIds) this.apply({ records: fenceBroker(this.state, this.config, id), response: null });
   }
 
   createTopic(name: string, ...assignments: (readonly number[])[]): void {
@@ -136,27 +136,27 @@ export class TestCluster {
     const newIsr = isr.map((id) => ({ brokerId: id, brokerEpoch: 100 + id }));
     const partitions = [{ partitionIndex, leaderEpoch, partitionEpoch, leaderRecoveryState, newIsr }];
     const topics = [{ topicId: this.state.topicsByName.get(topic)!.id, partitions }];
-    const [answer] = this.apply(
+    const [response] = this.apply(
       alterPartitions(this.state, this.config, { brokerId, brokerEpoch: 100 + brokerId, topics }),
     );
-    return answer!.partitions[0]!.error;
+    return response!.partitions[0]!.error;
   }
 
   /** Null replicas cancel a move. Returns the error. */
   reassign(topic: string, partitionIndex: number, replicas: readonly number[] | null): string | null {
     const topics = [{ name: topic, partitions: [{ partitionIndex, replicas }] }];
-    const [answer] = this.apply(
+    const [response] = this.apply(
       alterReassignments(this.state, this.config, { topics, allowReplicationFactorChange: true }),
     );
-    return answer!.partitions[0]!.error?.error ?? null;
+    return response!.partitions[0]!.error?.error ?? null;
   }
 
   /** Returns the errors of the partitions. */
   elect(electionType: number, topic: string, ...partitions: number[]): (string | null)[] {
-    const [answer] = this.apply(
+    const [response] = this.apply(
       electLeaders(this.state, this.config, { electionType, topics: [{ topic, partitions }] }),
     );
-    return answer!.partitions.map(({ error }) => error?.error ?? null);
+    return response!.partitions.map(({ error }) => error?.error ?? null);
   }
 
   /** '' is the cluster's default for brokers. */

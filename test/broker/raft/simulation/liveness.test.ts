@@ -57,9 +57,9 @@ it('a leader that removes itself answers before the last voter takes over', asyn
   const quorum = world(1, 2, { delayMs: [1, 4] });
   await quorum.progresses(WITHIN_MS, WITHIN_MS);
   const leader = quorum.nodes.find(({ raft }) => raft?.state === 'leader')!;
-  const answer = leader.raft!.removeVoter({ clusterId: null, voter: leader.key });
+  const response = leader.raft!.removeVoter({ clusterId: null, voter: leader.key });
   await quorum.scheduler.run(WITHIN_MS + 1000, () => {});
-  expect(await answer).toEqual({ error: 'NONE', message: null });
+  expect(await response).toEqual({ error: 'NONE', message: null });
   expect(quorum.nodes.find(({ raft }) => raft?.state === 'leader')).not.toBe(leader);
 });
 

@@ -6,7 +6,7 @@ import { SimulatedClock } from '../../../../src/common/platform/clock.ts';
 import { openLog, produced } from '../../log/fixture.ts';
 
 interface Asked extends VerificationRequest {
-  answer(...errors: ErrorName[]): void;
+  response(...errors: ErrorName[]): void;
 }
 
 /** Partitions of the topic `orders`, and a coordinator that answers when the test says so. */
@@ -25,7 +25,7 @@ async function bench(count = 1, isVerificationEnabled = () => true) {
     clock: new SimulatedClock(),
     isVerificationEnabled,
     verifier: {
-      verify: (request) => new Promise((resolve) => asked.push({ ...request, answer: (...all) => resolve(all) })),
+      verify: (request) => new Promise((resolve) => asked.push({ ...request, response: (...all) => resolve(all) })),
     },
   });
   /** Admits a batch and appends it when it may be. Its result is in `results` later. */
@@ -76,7 +76,7 @@ describe('batches of a transaction', () => {
       ],
     });
     write(0, 2);
-    asked[0]!.answer('NONE', 'NONE');
+    asked[0]!.response('NONE', 'NONE');
     await settled();
     expect(results.filter((name) => name.startsWith('0'))).toEqual(['0:0', '0:1', '0:2']);
     write(0, 3);
@@ -93,10 +93,10 @@ describe('batches of a transaction', () => {
     write(2, 0);
     await settled();
     expect(asked).toHaveLength(1);
-    asked[0]!.answer('NONE');
+    asked[0]!.response('NONE');
     await settled();
     expect(asked[1]?.partitions.map(({ partition }) => partition)).toEqual([1, 2]);
-    asked[1]!.answer('NONE', 'TRANSACTION_ABORTABLE');
+    asked[1]!.response('NONE', 'TRANSACTION_ABORTABLE');
     await settled();
     expect(results.sort()).toEqual(['0:0', '1:0', '2:0 TRANSACTION_ABORTABLE']);
   });
@@ -106,12 +106,12 @@ describe('batches of a transaction', () => {
     write(0, 0);
     write(0, 1);
     await settled();
-    asked[0]!.answer('NOT_COORDINATOR');
+    asked[0]!.response('NOT_COORDINATOR');
     await settled();
     expect(results.splice(0)).toEqual(['0:0 NOT_COORDINATOR', '0:1 NOT_COORDINATOR']);
     write(0, 1);
     await settled();
-    asked[1]!.answer('NONE');
+    asked[1]!.response('NONE');
     await settled();
     // The first batch must come first.
     expect(results.splice(0)).toEqual(['0:1 OUT_OF_ORDER_SEQUENCE_NUMBER']);

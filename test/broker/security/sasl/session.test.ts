@@ -189,8 +189,8 @@ describe('the table of states', () => {
             session.beginReauthentication();
             if (session.judge('SaslHandshake') === 'serve') session.handshake(each.mechanism, each.version);
           } else if (session.judge('SaslAuthenticate') === 'serve') {
-            const answer = authenticate(each.token);
-            if (Object(answer).errorCode === 0 && each.token.startsWith('user ')) right.push(each.token.slice(5));
+            const response = authenticate(each.token);
+            if (Object(response).errorCode === 0 && each.token.startsWith('user ')) right.push(each.token.slice(5));
           }
           if (isFailed) expect(session.state).toBe('FAILED');
           isFailed = session.failure !== null;

@@ -137,11 +137,11 @@ function joinAsKnown(groups: ClassicGroups, group: ClassicGroup, join: Join): Gr
       return rejoin(groups, group, member, join);
     case 'COMPLETING_REBALANCE':
       // The member has missed the answer, so it is sent again.
-      if (member.offersSame(join.protocols)) return answerGeneration(group, join);
+      if (member.offersSame(join.protocols)) return respondWithGeneration(group, join);
       return rejoin(groups, group, member, join);
     case 'STABLE':
       // A leader that rejoins may have new data to assign by, which its metadata does not show.
-      if (!group.isLeader(memberId) && member.offersSame(join.protocols)) return answerGeneration(group, join);
+      if (!group.isLeader(memberId) && member.offersSame(join.protocols)) return respondWithGeneration(group, join);
       return rejoin(groups, group, member, join);
     default:
       return refuse(join, 'UNKNOWN_MEMBER_ID', memberId);
@@ -153,7 +153,7 @@ function rejoin(groups: ClassicGroups, group: ClassicGroup, member: ClassicMembe
   return rebalanceOrCompleteJoin(groups, group, `${member.memberId} rejoins; client reason: ${join.reason}`);
 }
 
-function answerGeneration(group: ClassicGroup, join: Join): GroupDecision {
+function respondWithGeneration(group: ClassicGroup, join: Join): GroupDecision {
   join.reply(joinedResult(group, join.memberId));
   return NOTHING;
 }

@@ -62,7 +62,7 @@ export class ClassicMember {
     this.protocols = join.protocols;
     this.rebalanceTimeoutMs = join.rebalanceTimeoutMs;
     this.sessionTimeoutMs = join.sessionTimeoutMs;
-    this.answerJoin({ error: 'REBALANCE_IN_PROGRESS', memberId: this.memberId });
+    this.respondToJoin({ error: 'REBALANCE_IN_PROGRESS', memberId: this.memberId });
     this.awaitingJoin = join.reply;
   }
 
@@ -91,14 +91,14 @@ export class ClassicMember {
     return this.protocols.find(({ name }) => candidates.has(name))?.name;
   }
 
-  answerJoin(response: JoinResult): void {
+  respondToJoin(response: JoinResult): void {
     const reply = this.awaitingJoin;
     this.awaitingJoin = null;
     reply?.(response);
   }
 
   /** Returns false if no request was waiting. */
-  answerSync(response: SyncResult): boolean {
+  respondToSync(response: SyncResult): boolean {
     const reply = this.awaitingSync;
     this.awaitingSync = null;
     reply?.(response);

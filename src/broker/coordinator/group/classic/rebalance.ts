@@ -63,8 +63,8 @@ export function removePending(groups: ClassicGroups, group: ClassicGroup, member
 /** Removes a member. If its JoinGroup is waiting, the answer tells it to join as a new member. */
 export function removeMember(groups: ClassicGroups, group: ClassicGroup, member: ClassicMember): void {
   groups.timers.cancel(sessionTimer(group.groupId, member.memberId));
-  member.answerJoin({ error: 'UNKNOWN_MEMBER_ID', memberId: '' });
-  member.answerSync({ error: 'UNKNOWN_MEMBER_ID' });
+  member.respondToJoin({ error: 'UNKNOWN_MEMBER_ID', memberId: '' });
+  member.respondToSync({ error: 'UNKNOWN_MEMBER_ID' });
   group.remove(member.memberId);
 }
 
@@ -169,7 +169,7 @@ function announceGeneration(groups: ClassicGroups, group: ClassicGroup): void {
   const { groupId, generationId } = group;
   groups.logger.info({ groupId, generationId, members: group.size }, 'all members have joined');
   for (const member of group.members()) {
-    member.answerJoin(joinedResult(group, member.memberId));
+    member.respondToJoin(joinedResult(group, member.memberId));
     restartSession(groups, group, member);
     member.isNew = false;
     group.pendingSync.add(member.memberId);
@@ -216,7 +216,7 @@ function expireSync(groups: ClassicGroups, groupId: string, generationId: number
 export function failSyncs(groups: ClassicGroups, group: ClassicGroup, error: ErrorName): void {
   group.clearAssignments();
   for (const member of group.members()) {
-    const wasWaiting = member.answerSync({ error });
+    const wasWaiting = member.respondToSync({ error });
     if (wasWaiting) restartSession(groups, group, member);
   }
 }

@@ -22,8 +22,8 @@ export function joinAsKnownInstance(
 ): GroupDecision {
   const leaderBefore = group.leaderId;
   const old = group.member(oldMemberId)!;
-  old.answerJoin({ error: 'FENCED_INSTANCE_ID', memberId: oldMemberId });
-  old.answerSync({ error: 'FENCED_INSTANCE_ID' });
+  old.respondToJoin({ error: 'FENCED_INSTANCE_ID', memberId: oldMemberId });
+  old.respondToSync({ error: 'FENCED_INSTANCE_ID' });
   const member = new ClassicMember({ ...old, memberId: newMemberId });
   group.replaceStatic(oldMemberId, member);
   groups.timers.cancel(sessionTimer(group.groupId, oldMemberId));
@@ -74,7 +74,7 @@ function keepGeneration(
         return;
       }
       const generation = generationFor(group, member.memberId);
-      member.answerJoin({
+      member.respondToJoin({
         error: 'NONE',
         memberId: member.memberId,
         generation: join.maySkipAssignment

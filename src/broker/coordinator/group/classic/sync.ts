@@ -56,7 +56,7 @@ function awaitAssignment(
     return refuse(reply, 'GROUP_MAX_SIZE_REACHED');
   }
   // Answers an earlier SyncGroup of the member, probably from a closed connection.
-  member.answerSync({ error: 'REBALANCE_IN_PROGRESS' });
+  member.respondToSync({ error: 'REBALANCE_IN_PROGRESS' });
   member.awaitingSync = reply;
   noteSynced(groups, group, member);
   if (!group.isLeader(member.memberId)) return NOTHING;
@@ -89,7 +89,7 @@ function assign(groups: ClassicGroups, group: ClassicGroup, assignments: Readonl
   group.transition('STABLE', groups.clock.now());
   for (const member of group.members()) {
     member.assignment = assignments.get(member.memberId) ?? EMPTY_ASSIGNMENT;
-    const wasWaiting = member.answerSync(assignedResult(group, member));
+    const wasWaiting = member.respondToSync(assignedResult(group, member));
     // A session that expired while its member was waiting here has no timer any more.
     if (wasWaiting) restartSession(groups, group, member);
   }

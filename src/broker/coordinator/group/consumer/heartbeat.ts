@@ -17,7 +17,7 @@ import { ConsumerGroup } from './consumer-group.ts';
 import { leaveGroup } from './leave.ts';
 import { upgraded } from './migration.ts';
 import { progress } from './progress.ts';
-import { checkHeartbeat, type Heartbeat, type HeartbeatAnswer, type HeartbeatClient } from './request.ts';
+import { checkHeartbeat, type Heartbeat, type HeartbeatClient, type HeartbeatResult } from './request.ts';
 import { consumerSessions } from './sessions.ts';
 import { refreshPatterns, updatedSubscription } from './subscriptions.ts';
 
@@ -30,7 +30,7 @@ export function consumerHeartbeat(
   request: Heartbeat,
   client: HeartbeatClient,
   patternError: KafkaError | null,
-): GroupWrite<HeartbeatAnswer> {
+): GroupWrite<HeartbeatResult> {
   checkHeartbeat(request, client, state.config.consumerAssignors);
   const isLeaving = request.memberEpoch === LEAVING_EPOCH || request.memberEpoch === AWAY_EPOCH;
   if (isLeaving) return leaveGroup(state, request);
@@ -43,7 +43,7 @@ function continueMembership(
   request: Heartbeat,
   client: HeartbeatClient,
   patternError: KafkaError | null,
-): GroupWrite<HeartbeatAnswer> {
+): GroupWrite<HeartbeatResult> {
   const { groupId, memberId, memberEpoch, topicPartitions: reported } = request;
   const { group, records: ofType } = groupFor(state, request);
   const records: ModernRecord[] = [];
@@ -70,7 +70,7 @@ function continueMembership(
       memberId,
       memberEpoch: current.epoch,
       heartbeatIntervalMs: state.pace.next(isReconciled(current, epoch) ? 'stable' : 'reconciling', longestMs),
-      assignment: isAssignmentSent ? toAnswer(current) : null,
+      assignment: isAssignmentSent ? toResponse(current) : null,
     },
   };
 }
@@ -88,7 +88,7 @@ function groupFor(
   return { group: new ConsumerGroup(groupId, state.registry), records: group?.tombstones() ?? [] };
 }
 
-function toAnswer({ assigned }: CurrentAssignment): HeartbeatAnswer['assignment'] {
+function toResponse({ assigned }: CurrentAssignment): HeartbeatResult['assignment'] {
   return {
     topicPartitions: Array.from(assigned, ([topicId, epochs]) => ({ topicId, partitions: [...epochs.keys()] })),
   };

@@ -8,11 +8,11 @@ import type { Leaver } from '../requests.ts';
 import type { ConsumerGroup, ConsumerMember } from './consumer-group.ts';
 import { assignmentRecord, epochRecord, memberTombstones, patternRecord } from './consumer-records.ts';
 import { downgradeSoon } from './migration.ts';
-import type { Heartbeat, HeartbeatAnswer } from './request.ts';
+import type { Heartbeat, HeartbeatResult } from './request.ts';
 import { metadataHashOf } from './subscriptions.ts';
 
 /** @throws GROUP_ID_NOT_FOUND, UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID */
-export function leaveGroup(state: GroupState, request: Heartbeat): GroupWrite<HeartbeatAnswer> {
+export function leaveGroup(state: GroupState, request: Heartbeat): GroupWrite<HeartbeatResult> {
   const { groupId, memberId, memberEpoch } = request;
   const group = state.consumerGroup(groupId);
   if (group === undefined) throw state.notFound(groupId, 'consumer');

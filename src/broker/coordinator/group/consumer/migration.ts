@@ -51,8 +51,8 @@ export function upgraded(
   group.replay(epoch);
 
   for (const member of classic.members()) {
-    member.answerJoin({ error: 'REBALANCE_IN_PROGRESS', memberId: member.memberId });
-    member.answerSync({ error: 'REBALANCE_IN_PROGRESS' });
+    member.respondToJoin({ error: 'REBALANCE_IN_PROGRESS', memberId: member.memberId });
+    member.respondToSync({ error: 'REBALANCE_IN_PROGRESS' });
   }
   state.logger.info({ groupId, members: classic.size }, 'a classic group becomes a consumer group');
   return { group, records: [...state.group(groupId)!.tombstones(), ...records, epoch] };

@@ -9,7 +9,7 @@ import { checkNotEmpty, invalidRequest } from '../modern/members.ts';
 
 export type Heartbeat = Decoded<typeof consumerGroupHeartbeatRequest>;
 
-export interface HeartbeatAnswer {
+export interface HeartbeatResult {
   readonly memberId: string;
   readonly memberEpoch: number;
   /** 0 for members that have left. */

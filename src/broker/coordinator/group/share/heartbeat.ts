@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { shareGroupHeartbeatRequest } from '../../../../../protocol/schema/76-share-group-heartbeat.ts';
 import type { Decoded } from '../../../../../protocol/schema/table.ts';
-import type { HeartbeatAnswer, HeartbeatClient } from '../consumer/request.ts';
+import type { HeartbeatClient, HeartbeatResult } from '../consumer/request.ts';
 import type { GroupState, GroupWrite } from '../group-state.ts';
 import {
   areSamePartitions,
@@ -32,7 +32,7 @@ export type ShareHeartbeat = Decoded<typeof shareGroupHeartbeatRequest>;
 export type ShareClient = Pick<HeartbeatClient, 'clientId' | 'clientHost'>;
 
 export interface HeartbeatOutcome {
-  readonly answer: HeartbeatAnswer;
+  readonly response: HeartbeatResult;
   /** Whether partitions of the member's topics must be initialized before they can be assigned. */
   readonly needsState: boolean;
 }
@@ -70,8 +70,11 @@ export function shareHeartbeat(
   const group =
     memberEpoch === JOINING_EPOCH ? existingOrNewShareGroup(state, groupId) : existingShareGroup(state, groupId);
   if (memberEpoch === LEAVING_EPOCH) {
-    const answer = { memberId, memberEpoch, heartbeatIntervalMs: 0, assignment: null };
-    return { records: removeMembers(state, group, [group.member(memberId)]), response: { answer, needsState: false } };
+    const response = { memberId, memberEpoch, heartbeatIntervalMs: 0, assignment: null };
+    return {
+      records: removeMembers(state, group, [group.member(memberId)]),
+      response: { response, needsState: false },
+    };
   }
   const records: ModernRecord[] = [];
   // Members report no partitions, so the previous epoch is always accepted.
@@ -102,8 +105,8 @@ export function shareHeartbeat(
   // After an error, clients send all fields again and need the assignment again.
   const isAssignmentSent = !isAcknowledged || request.subscribedTopicNames !== null;
   const assignment = isAssignmentSent ? { topicPartitions: toTopicPartitions(current.assigned) } : null;
-  const answer = { memberId, memberEpoch: current.epoch, heartbeatIntervalMs, assignment };
-  return { records, response: { answer, needsState } };
+  const response = { memberId, memberEpoch: current.epoch, heartbeatIntervalMs, assignment };
+  return { records, response: { response, needsState } };
 }
 
 /** The same object if nothing has changed. Null in the request means no change. */

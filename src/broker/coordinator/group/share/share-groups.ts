@@ -10,7 +10,7 @@ import { rethrowForHeartbeat } from '../../runtime/errors.ts';
 import type { Offset } from '../../runtime/timeline.ts';
 import type { Persister, StateSummary } from '../../share/persister.ts';
 import type { Assignment } from '../assignors/assignor.ts';
-import type { HeartbeatAnswer } from '../consumer/request.ts';
+import type { HeartbeatResult } from '../consumer/request.ts';
 import { deleteGroup } from '../delete-groups.ts';
 import type { GroupState, GroupWrite } from '../group-state.ts';
 import { type DescribedShareGroup, describeShareGroup } from './describe.ts';
@@ -47,14 +47,14 @@ export class ShareGroups {
   }
 
   /** The answer does not wait for the initialization of new partitions. A later one has them. */
-  async heartbeat(request: ShareHeartbeat, client: ShareClient, payer?: string): Promise<HeartbeatAnswer> {
+  async heartbeat(request: ShareHeartbeat, client: ShareClient, payer?: string): Promise<HeartbeatResult> {
     checkShareHeartbeat(request);
     const { groupId } = request;
     const beat = (state: GroupState) => shareHeartbeat(state, request, client);
     const outcome = await this.#options.write(groupId, 'share-heartbeat', beat, payer).catch(rethrowForHeartbeat);
     if (outcome.needsState && !this.#changes.has(groupId))
       void this.#inTurn(groupId, () => this.#initializeNew(groupId, payer));
-    return outcome.answer;
+    return outcome.response;
   }
 
   describe(groupId: string): Promise<DescribedShareGroup> {

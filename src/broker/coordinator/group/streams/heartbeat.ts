@@ -64,7 +64,7 @@ export function streamsHeartbeat(
   const isAcknowledged = group.acknowledge(memberId, turn.reported, member.current);
   // Members report their tasks when they join, and after a lost answer. Kafka does not repeat the tasks then (ADR 0047).
   const areTasksSent = hasNewTasks || turn.reported !== null || !isAcknowledged;
-  const answer = {
+  const response = {
     memberId,
     memberEpoch: member.current.epoch,
     heartbeatIntervalMs: needsAdministrator ? longestIntervalMs : roundInterval(state, phase, longestIntervalMs),
@@ -74,7 +74,7 @@ export function streamsHeartbeat(
     ...(areTasksSent ? listedOwned(member.current.assigned) : null),
     ...endpointsFor(state, group, turn, { member, hasNewTasks }, request.endpointInformationEpoch),
   };
-  return { records: [...ofType, ...records], response: { answer, missingTopics, longestIntervalMs } };
+  return { records: [...ofType, ...records], response: { response, missingTopics, longestIntervalMs } };
 }
 
 function phaseOf(current: CurrentAssignment, epoch: number, delay: Status | null): MemberPhase {

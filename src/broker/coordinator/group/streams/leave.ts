@@ -21,10 +21,10 @@ export function leaveGroup(state: GroupState, request: StreamsHeartbeat): GroupW
   if (group === undefined) throw state.notFound(groupId, 'streams');
   const member = knownMember(group, request);
   if (request.shutdownApplication) group.shutdownRequestedBy ??= memberId;
-  const answer = { memberId, memberEpoch, heartbeatIntervalMs: 0, status: [] };
+  const response = { memberId, memberEpoch, heartbeatIntervalMs: 0, status: [] };
   return {
     records: memberEpoch === AWAY_EPOCH ? [awayRecord(group, member)] : removeMembers(group, [member]),
-    response: { answer, missingTopics: [], longestIntervalMs: 0 },
+    response: { response, missingTopics: [], longestIntervalMs: 0 },
   };
 }
 

@@ -22,7 +22,7 @@ export interface StreamsClient {
   readonly knowsMissingTags: boolean;
 }
 
-export type StreamsAnswer = Omit<Encodable<typeof streamsGroupHeartbeatResponse>, 'status'> & {
+export type StreamsResponse = Omit<Encodable<typeof streamsGroupHeartbeatResponse>, 'status'> & {
   readonly memberEpoch: number;
   /** 0 for members that have left. */
   readonly heartbeatIntervalMs: number;
@@ -30,7 +30,7 @@ export type StreamsAnswer = Omit<Encodable<typeof streamsGroupHeartbeatResponse>
 };
 
 export interface StreamsOutcome {
-  readonly answer: StreamsAnswer;
+  readonly response: StreamsResponse;
   /** The internal topics that the caller should create for the client. */
   readonly missingTopics: readonly InternalTopic[];
   /** The group's `streams.heartbeat.interval.ms`. */

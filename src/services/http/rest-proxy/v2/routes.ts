@@ -6,7 +6,7 @@ import { systemRandom } from '../../../../common/platform/random.ts';
 import type { HttpContext } from '../../context.ts';
 import { jsonParser, slicesOf } from '../../json-bodies.ts';
 import { InvalidJsonRequest, parseInSlices } from '../../request-json.ts';
-import { answerFailures, RestError } from '../rest-error.ts';
+import { RestError, respondToFailures } from '../rest-error.ts';
 import { ConsumerInstances } from './consumer-instances.ts';
 import { consumerRoutes } from './consumers.ts';
 import { isRecordData, V2_TYPE } from './formats.ts';
@@ -41,7 +41,7 @@ export async function restV2Routes(app: FastifyInstance, context: HttpContext): 
         },
       );
     });
-    answerFailures(v2, context.logger, restError, V2_TYPE);
+    respondToFailures(v2, context.logger, restError, V2_TYPE);
     v2.addHook('onSend', async (_request, reply, payload) => {
       if (reply.getHeader('content-type')?.toString().startsWith('application/json')) reply.type(V2_TYPE);
       return payload;

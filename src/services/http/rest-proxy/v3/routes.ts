@@ -1,7 +1,7 @@
 /** The REST Proxy, v3: clusters, brokers, topics, configurations, groups with lags, ACLs and producing. */
 import type { FastifyInstance } from 'fastify';
 import type { HttpContext } from '../../context.ts';
-import { answerFailures } from '../rest-error.ts';
+import { respondToFailures } from '../rest-error.ts';
 import { aclRoutes } from './acls.ts';
 import { clusterRoutes } from './clusters.ts';
 import { configRoutes } from './configs.ts';
@@ -12,7 +12,7 @@ import { topicRoutes } from './topics.ts';
 
 export async function restV3Routes(app: FastifyInstance, context: HttpContext): Promise<void> {
   await app.register(async (v3) => {
-    answerFailures(v3, context.logger, restV3Error, 'application/json');
+    respondToFailures(v3, context.logger, restV3Error, 'application/json');
     clusterRoutes(v3, context);
     topicRoutes(v3, context);
     configRoutes(v3, context);

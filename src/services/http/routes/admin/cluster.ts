@@ -16,7 +16,7 @@ import { Schemas } from '../../schemas.ts';
 import { type BrokerRouteOptions, logDirOf } from '../broker.ts';
 
 /** How long to wait for other nodes. The console must say within seconds that one is gone. */
-const PATIENCE = { patienceMs: 2_000 };
+const TIMEOUT = { patienceMs: 2_000 };
 
 export function clusterRoutes(
   app: FastifyInstance,
@@ -35,7 +35,7 @@ export function clusterRoutes(
     },
     async (request): Promise<FromSchema<typeof clusterSchema>> => {
       checkMayDescribeCluster(request, context, broker);
-      const health = await clusterHealth(context.clientOf(request).cluster, PATIENCE.patienceMs);
+      const health = await clusterHealth(context.clientOf(request).cluster, TIMEOUT.patienceMs);
       const nodes = health.nodes.map(({ endpoint, logDirs, ...node }) => ({
         ...node,
         address: endpoint && hostAndPort(endpoint.host, endpoint.port),
@@ -58,7 +58,7 @@ export function clusterRoutes(
     },
     async (request): Promise<FromSchema<typeof clusterHistory>> => {
       checkMayDescribeCluster(request, context, broker);
-      const reports = await fromBrokers(context.clientOf(request).cluster, PATIENCE, async (cluster, id) =>
+      const reports = await fromBrokers(context.clientOf(request).cluster, TIMEOUT, async (cluster, id) =>
         id === context.config.nodeId ? history.columns() : readHistory(await reported(cluster, id, HISTORY_REPORT)),
       );
       return { brokers: reports.map(({ id, report }) => ({ id, history: report })) };
@@ -77,7 +77,7 @@ export function clusterRoutes(
     async (request): Promise<FromSchema<typeof throttledList>> => {
       checkMayDescribeCluster(request, context, broker);
       const isReport = request.compileValidationSchema(throttledReport);
-      const reports = await fromBrokers(context.clientOf(request).cluster, PATIENCE, (cluster, id) =>
+      const reports = await fromBrokers(context.clientOf(request).cluster, TIMEOUT, (cluster, id) =>
         reported(cluster, id, THROTTLED_REPORT),
       );
       const clientsOf = (report: unknown): FromSchema<typeof throttledClient>[] =>

@@ -22,7 +22,7 @@ import { lifeOf } from '../../server/lifecycle.ts';
 import type { BrokerRouteOptions } from '../broker.ts';
 import { addressOf, adminAccess, rateOf } from './operation-support.ts';
 
-type Answer = Promise<FromSchema<typeof plan> | Operation>;
+type HandlerResponse = Promise<FromSchema<typeof plan> | Operation>;
 type NodeRoute<Body> = { Params: FromSchema<typeof nodeParams>; Body: FromSchema<Body> };
 
 const response = {
@@ -49,7 +49,7 @@ export function longOperationRoutes(app: FastifyInstance, context: HttpContext, 
         response,
       },
     },
-    async (request, reply): Answer => {
+    async (request, reply): HandlerResponse => {
       const { preview, sampleMs, throttle } = request.body;
       const { admin, cluster } = await access(request, preview);
       const settings = { sampleMs, bytesPerSecond: rateOf(throttle) };
@@ -74,7 +74,7 @@ export function longOperationRoutes(app: FastifyInstance, context: HttpContext, 
         response,
       },
     },
-    async (request, reply): Answer => {
+    async (request, reply): HandlerResponse => {
       const { id } = request.params;
       const { preview, throttle } = request.body;
       const { admin, cluster } = await access(request, preview);
@@ -104,7 +104,7 @@ export function longOperationRoutes(app: FastifyInstance, context: HttpContext, 
         response,
       },
     },
-    async (request, reply): Answer => {
+    async (request, reply): HandlerResponse => {
       const { id } = request.params;
       const { preview, throttle, address } = request.body;
       const { admin, cluster } = await access(request, preview);
@@ -134,7 +134,7 @@ export function longOperationRoutes(app: FastifyInstance, context: HttpContext, 
         response,
       },
     },
-    async (request, reply): Answer => {
+    async (request, reply): HandlerResponse => {
       const { preview, partitions, throttle } = request.body;
       const { admin, cluster } = await access(request, preview);
       const bytesPerSecond = rateOf(throttle);
@@ -158,7 +158,7 @@ export function longOperationRoutes(app: FastifyInstance, context: HttpContext, 
         response,
       },
     },
-    async (request, reply): Answer => {
+    async (request, reply): HandlerResponse => {
       const { preview, throttle, configs: given = {}, ...rest } = request.body;
       const isLong = rest.replicationFactor !== undefined;
       if (!isLong && rest.partitions === undefined && Object.keys(given).length === 0) {

@@ -11,16 +11,16 @@ import { addressOf, adminAccess, rateOf } from './operation-support.ts';
 
 type Access = ReturnType<typeof adminAccess>;
 type Body<Name extends keyof typeof schemas> = { Body: FromSchema<(typeof schemas)[Name]> };
-type Answer<Name extends keyof typeof schemas> = Promise<FromSchema<(typeof schemas)[Name]>>;
+type HandlerResponse<Name extends keyof typeof schemas> = Promise<FromSchema<(typeof schemas)[Name]>>;
 
 export function shortOperationRoutes(app: FastifyInstance, context: HttpContext, options: BrokerRouteOptions): void {
   const access = adminAccess(context, options);
   for (const add of [moveRoutes, electionRoutes, controllerRoutes, featureRoutes, throttleRoutes]) add(app, access);
 }
 
-function described(operationId: string, summary: string, answer: object, request: object = {}) {
+function described(operationId: string, summary: string, response: object, request: object = {}) {
   return {
-    schema: { operationId, summary, ...request, response: { 200: { description: 'Done', ...answer }, ...failures } },
+    schema: { operationId, summary, ...request, response: { 200: { description: 'Done', ...response }, ...failures } },
   };
 }
 
@@ -28,7 +28,7 @@ function moveRoutes(app: FastifyInstance, access: Access): void {
   app.get(
     '/cluster/moves',
     described('listMoves', 'The moves in progress, whoever has started them', schemas.moveList),
-    async (request): Answer<'moveList'> => {
+    async (request): HandlerResponse<'moveList'> => {
       const { admin, cluster } = await access(request, true);
       return { moves: await admin.describeMoves(cluster) };
     },
@@ -38,7 +38,7 @@ function moveRoutes(app: FastifyInstance, access: Access): void {
     described('cancelMoves', 'Give moving partitions their earlier replicas back', schemas.cancelled, {
       body: schemas.cancellation,
     }),
-    async (request): Answer<'cancelled'> => {
+    async (request): HandlerResponse<'cancelled'> => {
       const { preview, topics = [], partition } = request.body;
       const { admin, cluster } = await access(request, preview);
       return { ...(await admin.cancelChosenMoves(cluster, { topics, partition }, preview)), changed: !preview };
@@ -52,7 +52,7 @@ function electionRoutes(app: FastifyInstance, access: Access): void {
     described('electLeaders', 'Give partitions back to their preferred leaders, the first replicas', schemas.elected, {
       body: schemas.election,
     }),
-    async (request): Answer<'elected'> => {
+    async (request): HandlerResponse<'elected'> => {
       const { preview, topic, partition, unclean = false } = request.body;
       if (topic === undefined && unclean) throw new KafkaError('INVALID_REQUEST', 'an unclean election needs a topic');
       const { admin, cluster } = await access(request, preview);
@@ -70,7 +70,7 @@ function controllerRoutes(app: FastifyInstance, access: Access): void {
   app.get(
     '/cluster/controllers',
     described('listControllers', 'The controllers with and without a vote', schemas.controllerList),
-    async (request): Answer<'controllerList'> => {
+    async (request): HandlerResponse<'controllerList'> => {
       const { admin, cluster } = await access(request, true);
       return { controllers: await admin.listControllers(cluster) };
     },
@@ -81,7 +81,7 @@ function controllerRoutes(app: FastifyInstance, access: Access): void {
       params: schemas.nodeParams,
       body: schemas.vote,
     }),
-    async (request): Answer<'voterChange'> => {
+    async (request): HandlerResponse<'voterChange'> => {
       const { id } = request.params;
       const { preview, isVoter, address } = request.body;
       const { admin, cluster } = await access(request, preview);
@@ -97,7 +97,7 @@ function featureRoutes(app: FastifyInstance, access: Access): void {
   app.get(
     '/cluster/features',
     described('listFeatures', 'The supported and current feature levels', schemas.featureList),
-    async (request): Answer<'featureList'> => {
+    async (request): HandlerResponse<'featureList'> => {
       const { admin, cluster } = await access(request, true);
       return admin.listFeatures(cluster);
     },
@@ -107,7 +107,7 @@ function featureRoutes(app: FastifyInstance, access: Access): void {
     described('changeFeatures', 'Upgrade or downgrade feature levels', schemas.featureChanges, {
       body: schemas.featureWish,
     }),
-    async (request): Answer<'featureChanges'> => {
+    async (request): HandlerResponse<'featureChanges'> => {
       const { preview, direction, release, levels = {} } = request.body;
       const { admin, cluster } = await access(request, preview);
       const features = await admin.changeFeatures(cluster, {
@@ -125,7 +125,7 @@ function throttleRoutes(app: FastifyInstance, access: Access): void {
   app.get(
     '/cluster/throttles',
     described('listThrottles', 'The throttles of replication', schemas.throttleList),
-    async (request): Answer<'throttleList'> => {
+    async (request): HandlerResponse<'throttleList'> => {
       const { admin, cluster } = await access(request, true);
       return admin.listThrottles(cluster);
     },
@@ -133,7 +133,7 @@ function throttleRoutes(app: FastifyInstance, access: Access): void {
   app.put<Body<'newThrottle'>>(
     '/cluster/throttles',
     described('setThrottle', 'Limit the moves in progress', schemas.throttleSet, { body: schemas.newThrottle }),
-    async (request): Answer<'throttleSet'> => {
+    async (request): HandlerResponse<'throttleSet'> => {
       const { preview, throttle, topics = [] } = request.body;
       const { admin, cluster } = await access(request, preview);
       const wish = { bytesPerSecond: rateOf(throttle), topics, dryRun: preview };
@@ -145,7 +145,7 @@ function throttleRoutes(app: FastifyInstance, access: Access): void {
     described('removeThrottles', 'Remove the throttles of all live brokers and all topics', schemas.throttlesRemoved, {
       body: schemas.throttleRemoval,
     }),
-    async (request): Answer<'throttlesRemoved'> => {
+    async (request): HandlerResponse<'throttlesRemoved'> => {
       const { preview, topics = [] } = request.body;
       const { admin, cluster } = await access(request, preview);
       return { ...(await admin.removeThrottles(cluster, { topics, dryRun: preview })), changed: !preview };
