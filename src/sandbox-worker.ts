@@ -3,6 +3,6 @@ import { serveTasks } from './common/platform/workers/sandbox-host.ts';
 
 serveTasks({
   schemas: () => import('./services/schema-registry/tasks.ts'),
-  patterns: () => import('./broker/config/pattern-tasks.ts'),
+  patterns: () => import('./common/patterns/pattern-tasks.ts'),
   search: () => import('./services/http/search/search-task.ts'),
 });

@@ -1,11 +1,11 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { apis } from '../protocol/schema/requests.ts';
-import { ACTED_ON } from '../src/broker/config/acted-on.ts';
-import { brokerKeys } from '../src/broker/config/catalogue/broker.ts';
 import { SASL_MECHANISMS } from '../src/broker/config/security/sasl-config.ts';
 import { brokerHandlers, controllerHandlers } from '../src/broker/handlers/table.ts';
 import { servedApis } from '../src/broker/node/requests/dispatcher.ts';
+import { ACTED_ON } from '../src/common/config/acted-on.ts';
+import { brokerKeys } from '../src/common/config/catalogue/broker.ts';
 
 /** The rows that docs/support.md must hold, made from the tables and the handlers. */
 function rows(): string[] {

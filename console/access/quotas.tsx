@@ -1,6 +1,6 @@
 import { Button, Modal, TextInput } from '@mantine/core';
 import { useState } from 'react';
-import { unitOf, withUnit } from '../../src/broker/config/units.ts';
+import { unitOf, withUnit } from '../../src/common/config/units.ts';
 import { changeQuotas, listQuotas, listThrottled, type Quota, type Throttled } from '../api/access.ts';
 import { plusIcon } from '../app/icons.tsx';
 import { canWrite } from '../app/mode.ts';

@@ -1,7 +1,7 @@
 import { Button, Modal, TextInput } from '@mantine/core';
 import { useDebouncedValue } from '@mantine/hooks';
 import { useState } from 'react';
-import { withUnit } from '../../src/broker/config/units.ts';
+import { withUnit } from '../../src/common/config/units.ts';
 import { type Config, changeConfigs } from '../api/configs.ts';
 import { tell } from '../app/notices.tsx';
 import { useLoaded } from '../app/use-loaded.ts';

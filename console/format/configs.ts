@@ -1,5 +1,5 @@
 /** Values of configs for people. */
-import { withUnit } from '../../src/broker/config/units.ts';
+import { withUnit } from '../../src/common/config/units.ts';
 import type { Config } from '../api/configs.ts';
 import { bytes } from './numbers.ts';
 

@@ -7,7 +7,7 @@ import { planBalance } from './balancer/plan.ts';
 import { bytesOf } from './balancer/shares.ts';
 import { count, type Finding } from './health/finding.ts';
 import { planned, sampleLayout } from './layout.ts';
-import { awaitMoves, carryOut, DroppedMovesError, type Transfer } from './moves.ts';
+import { awaitMoves, carryOut, DroppedMovesError, type Transfer } from './reassignments.ts';
 
 /** Plans in a row that may lose moves, before the work fails. */
 const MAX_PLANS = 3;

@@ -1,8 +1,8 @@
 /** The brokers that balancing leaves alone. `samsa cluster remove` lists its broker there, so that nobody fills it again. */
 
-import { AUTO_BALANCE_REPORT, EXCLUDED_BROKERS } from '../broker/config/balance-keys.ts';
 import type { Cluster } from '../client/cluster.ts';
 import { alterConfigs, ConfigOperation, ConfigResourceType, describeConfigs } from '../client/configs.ts';
+import { AUTO_BALANCE_REPORT, EXCLUDED_BROKERS } from '../common/config/balance-keys.ts';
 
 export const ALL_BROKERS = { type: ConfigResourceType.BROKER, name: '' };
 

@@ -7,7 +7,7 @@ import { partitionName } from '../client/offsets.ts';
 import type { Layout, Plan, Search } from './balancer/layout.ts';
 import { excludedBrokers } from './excluded-brokers.ts';
 import { describeBrokers, sizesIn } from './health/cluster-health.ts';
-import { pause } from './moves.ts';
+import { pause } from './reassignments.ts';
 import { listReassignments } from './replicas.ts';
 
 /** Moves leave a tenth of each disk free, and at most this. */

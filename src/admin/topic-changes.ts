@@ -4,15 +4,15 @@
  */
 
 import { KafkaError } from '../../protocol/errors.ts';
-import type { SystemTopics } from '../broker/config/system-topics.ts';
 import type { Cluster } from '../client/cluster.ts';
 import { alterConfigs, ConfigOperation, ConfigResourceType, describeConfigs } from '../client/configs.ts';
 import { unlessDeleted } from '../client/errors.ts';
+import type { SystemTopics } from '../common/config/system-topics.ts';
 import { awaitEarlierMoves, type RunOptions, runMoves } from './balance.ts';
 import { MIN_ISR } from './health/partition-health.ts';
 import { readLayout } from './layout.ts';
-import type { Transfer } from './moves.ts';
 import { addPartitions } from './partitions.ts';
+import type { Transfer } from './reassignments.ts';
 import { replicasFor } from './replicas.ts';
 import { matchTopics, type NamedTopic } from './topic-patterns.ts';
 

@@ -3,11 +3,11 @@ import { createPrivateKey } from 'node:crypto';
 import { pathToFileURL } from 'node:url';
 import { decodeJwt, SignJWT, UnsecuredJWT } from 'jose';
 import { KafkaError } from '../../protocol/errors.ts';
-import { identityProviderTls } from '../broker/config/security/client-tls.ts';
 import { ConnectionError } from '../common/net/client-socket.ts';
 import type { Clock } from '../common/platform/clock.ts';
 import { readUrl } from '../common/platform/network/web.ts';
 import { type Random, randomUuid } from '../common/platform/random.ts';
+import { identityProviderTls } from '../common/security/client-tls.ts';
 import type { TokenSource } from './client-config.ts';
 
 interface Ports {

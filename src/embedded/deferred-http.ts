@@ -2,7 +2,7 @@
  * The port of the schema registry in a broker without other HTTP listeners. Loading HTTP takes longer than the broker's start,
  * so it waits for the first connection.
  */
-import type { HttpEndpoint } from '../broker/config/listeners/http-listeners.ts';
+import type { HttpEndpoint } from '../common/config/http-listeners.ts';
 import type { Logger } from '../common/platform/logging/logger.ts';
 import { nodeNetwork } from '../common/platform/network/node-network.ts';
 import type { HttpServer } from '../services/http/server/http-server.ts';

@@ -1,4 +1,3 @@
-import { SCHEMAS_TOPIC, SystemTopics } from '../broker/config/system-topics.ts';
 import type { Cluster, TopicMetadata } from '../client/cluster.ts';
 import { type ConsumedMessage, toConsumed } from '../client/consumed-message.ts';
 import { throwIfFailed } from '../client/errors.ts';
@@ -11,6 +10,7 @@ import { type ConnectionOptions, DEFAULT_CLIENT_ID } from '../client/queue/conne
 import { Queue, type QueueOptions } from '../client/queue/queue.ts';
 import { Transactions } from '../client/transactions/transactions.ts';
 import { refuseUnknown } from '../common/collections/refuse-unknown.ts';
+import { SCHEMAS_TOPIC, SystemTopics } from '../common/config/system-topics.ts';
 import type { Clock } from '../common/platform/clock.ts';
 import { type CommittedOffset, committedOffsets } from './committed-offsets.ts';
 import type { EmbeddedLink } from './link.ts';

@@ -1,9 +1,9 @@
 import { ErrorCode } from '../../protocol/errors.ts';
-import { refuseUnknownTopicConfigs } from '../broker/config/topic-config.ts';
 import { throwIfFailed } from '../client/errors.ts';
 import type { LocalClient } from '../client/local/local-client.ts';
 import type { NewTopic } from '../client/topics.ts';
 import { refuseUnknown } from '../common/collections/refuse-unknown.ts';
+import { refuseUnknownTopicConfigs } from '../common/config/topic-keys.ts';
 
 export type TopicOptions = Omit<NewTopic, 'name'>;
 /** Topics by name, with the number of partitions or further options. */

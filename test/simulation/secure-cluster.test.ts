@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { AclOperation, AclPermission, ResourceType } from '../../src/broker/metadata/image/acls.ts';
+import { AclOperation, AclPermission, ResourceType } from '../../protocol/acls.ts';
 import * as api from '../support/apis.ts';
 import { BrokerCluster } from './broker-cluster.ts';
 import { SECURE } from './secure-settings.ts';

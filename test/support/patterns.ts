@@ -1,4 +1,4 @@
-import { patternMatcher } from '../../src/broker/config/pattern-matcher.ts';
+import { patternMatcher } from '../../src/common/patterns/pattern-matcher.ts';
 import { InlineSandbox } from '../../src/common/platform/workers/sandbox.ts';
 
 export const matchRe2 = patternMatcher(new InlineSandbox(), 'test', 're2');

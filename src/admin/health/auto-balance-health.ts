@@ -1,6 +1,7 @@
 /** What automatic balancing does at the moment (`samsa.auto.balance`). */
-import { AUTO_BALANCE, AUTO_BALANCE_REPORT, EXCLUDED_BROKERS } from '../../broker/config/balance-keys.ts';
+
 import type { Cluster } from '../../client/cluster.ts';
+import { AUTO_BALANCE, AUTO_BALANCE_REPORT, EXCLUDED_BROKERS } from '../../common/config/balance-keys.ts';
 import { brokerConfigValues } from './broker-config-values.ts';
 import type { Finding } from './finding.ts';
 

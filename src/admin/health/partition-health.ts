@@ -3,8 +3,8 @@
  * do.
  */
 
-import { replicationFactor } from '../../broker/config/cluster-size.ts';
 import type { TopicMetadata } from '../../client/cluster.ts';
+import { replicationFactor } from '../../common/config/cluster-size.ts';
 import { count, type Finding } from './finding.ts';
 
 export const MIN_ISR = 'min.insync.replicas';

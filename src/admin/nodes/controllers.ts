@@ -1,11 +1,11 @@
 /** Lists the controllers of a cluster, and gives or takes their votes (KIP-853). */
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { addRaftVoterRequest, addRaftVoterResponse } from '../../../protocol/schema/80-add-raft-voter.ts';
-import { type Endpoint, parseEndpoints } from '../../broker/config/listeners/listeners.ts';
 import type { Address } from '../../client/client-config.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { ConfigResourceType, describeConfigs } from '../../client/configs.ts';
 import { throwIfFailed } from '../../client/errors.ts';
+import { type Endpoint, parseEndpoints } from '../../common/config/listeners.ts';
 import { hostAndPort } from '../../common/net/address.ts';
 import { describeBrokers } from '../health/cluster-health.ts';
 import { quorumOf, quorumOrReason, replicaOf } from '../health/controllers.ts';

@@ -11,7 +11,7 @@ import { setExcluded } from '../excluded-brokers.ts';
 import { quorumOf, replicaOf } from '../health/controllers.ts';
 import { isSilent } from '../health/quorum-health.ts';
 import { planned, readLayout } from '../layout.ts';
-import { cancelMoves, pause } from '../moves.ts';
+import { cancelMoves, pause } from '../reassignments.ts';
 import {
   checkMachineCanLeave,
   checkQuorum,

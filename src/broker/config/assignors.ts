@@ -1,5 +1,5 @@
 import { ConfigError } from '../../common/config/config-error.ts';
-import type { Settings } from './settings.ts';
+import type { Settings } from '../../common/config/settings.ts';
 
 /** Kafka's own assignors can also be named by their class. */
 const NAMES: Readonly<Record<string, string>> = {

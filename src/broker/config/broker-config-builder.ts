@@ -1,18 +1,18 @@
 /** Makes the `BrokerConfig` from parsed settings, and runs the checks that span several keys. */
 import { hostname } from 'node:os';
 import { resolve } from 'node:path';
+import { ACTED_ON } from '../../common/config/acted-on.ts';
 import { ConfigError } from '../../common/config/config-error.ts';
-import { ACTED_ON } from './acted-on.ts';
+import { parseHttpListeners } from '../../common/config/http-listeners.ts';
+import type { Settings } from '../../common/config/settings.ts';
+import { splitList } from '../../common/config/value.ts';
 import { type BrokerConfig, type PlainFields, STRUCTURED, type StructuredFields } from './broker-config.ts';
 import { checkLimits } from './cross-checks.ts';
-import { parseHttpListeners } from './listeners/http-listeners.ts';
-import { buildListeners } from './listeners/listener-config.ts';
+import { buildListeners } from './listener-config.ts';
 import { quorumConfig } from './quorum-config.ts';
 import { httpAuthentication } from './security/http-authentication.ts';
-import type { Settings } from './settings.ts';
 import { checkLocalRetention } from './tiered-storage.ts';
 import { topicTexts } from './topic-config.ts';
-import { splitList } from './value.ts';
 
 const structuredKeys: ReadonlySet<string> = new Set(STRUCTURED);
 const PLAIN_FIELDS = ACTED_ON.filter((key) => !structuredKeys.has(key)).map((key) => [camelCase(key), key] as const);

@@ -1,13 +1,14 @@
-import type { ActedOnKey } from './acted-on.ts';
-import type { brokerKeys } from './catalogue/broker.ts';
-import type { ConfigType } from './catalogue/key.ts';
-import type { samsaKeys } from './catalogue/samsa.ts';
-import type { HttpEndpoint } from './listeners/http-listeners.ts';
-import type { Endpoint, ListenerConfig, SecurityProtocol } from './listeners/listeners.ts';
+import type { ActedOnKey } from '../../common/config/acted-on.ts';
+import type { brokerKeys } from '../../common/config/catalogue/broker.ts';
+import type { ConfigType } from '../../common/config/catalogue/key.ts';
+import type { samsaKeys } from '../../common/config/catalogue/samsa.ts';
+import type { HttpEndpoint } from '../../common/config/http-listeners.ts';
+import type { Endpoint, SecurityProtocol } from '../../common/config/listeners.ts';
+import type { Settings } from '../../common/config/settings.ts';
+import type { ConfigValue, ValueOf } from '../../common/config/value.ts';
+import type { ListenerConfig } from './listener-config.ts';
 import type { QuorumConfig } from './quorum-config.ts';
 import type { HttpAuthentication } from './security/http-authentication.ts';
-import type { Settings } from './settings.ts';
-import type { ConfigValue, ValueOf } from './value.ts';
 
 /** For example, `log.segment.bytes` becomes `logSegmentBytes`. */
 type CamelCase<Key extends string> = Key extends `${infer Head}.${infer Tail}`

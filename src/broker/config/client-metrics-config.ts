@@ -1,10 +1,10 @@
 /** Client metrics subscriptions (KIP-714): which clients push which metrics, and how often. */
 import { KafkaError } from '../../../protocol/errors.ts';
+import { clientMetricsKeys } from '../../common/config/catalogue/client-metrics.ts';
+import type { ConfigKey } from '../../common/config/catalogue/key.ts';
 import { InvalidValueError } from '../../common/config/config-error.ts';
-import { clientMetricsKeys } from './catalogue/client-metrics.ts';
-import type { ConfigKey } from './catalogue/key.ts';
-import { PatternError, type PatternMatcher } from './pattern-matcher.ts';
-import { parseValue, splitList } from './value.ts';
+import { parseValue, splitList } from '../../common/config/value.ts';
+import { PatternError, type PatternMatcher } from '../../common/patterns/pattern-matcher.ts';
 
 const catalogue: ReadonlyMap<string, ConfigKey> = new Map(Object.entries(clientMetricsKeys));
 

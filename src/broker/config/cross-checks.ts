@@ -1,9 +1,9 @@
 import { ConfigError } from '../../common/config/config-error.ts';
+import type { Settings } from '../../common/config/settings.ts';
+import { splitList } from '../../common/config/value.ts';
 import { checkAssignors } from './assignors.ts';
 import type { PlainFields } from './broker-config.ts';
 import { authorizerConfig } from './security/authorizer-config.ts';
-import type { Settings } from './settings.ts';
-import { splitList } from './value.ts';
 
 const MIN_DEDUPE_BYTES = 1024 ** 2;
 /** The only class of Apache Kafka for `replica.selector.class`. */

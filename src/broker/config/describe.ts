@@ -1,17 +1,18 @@
 /** DescribeConfigs: every key with its value, the source of the value, and its synonyms. */
+
+import { brokerSynonyms, listenerBaseName } from '../../common/config/broker-synonyms.ts';
+import { brokerKeys } from '../../common/config/catalogue/broker.ts';
+import { CONFIG_TYPE_CODE, type ConfigKey } from '../../common/config/catalogue/key.ts';
+import { topicKeys } from '../../common/config/catalogue/topic.ts';
+import { topicSynonyms } from '../../common/config/catalogue/topic-synonyms.ts';
+import { defaultText, findBrokerKey, findThrottleKey } from '../../common/config/settings.ts';
+import { parseValue } from '../../common/config/value.ts';
+import { ruleOf } from '../../common/config/value-rules.ts';
 import type { BrokerConfig } from './broker-config.ts';
-import { brokerSynonyms, listenerBaseName } from './broker-synonyms.ts';
-import { brokerKeys } from './catalogue/broker.ts';
-import { CONFIG_TYPE_CODE, type ConfigKey } from './catalogue/key.ts';
-import { topicKeys } from './catalogue/topic.ts';
-import { topicSynonyms } from './catalogue/topic-synonyms.ts';
 import { clientMetricsCatalogue } from './client-metrics-config.ts';
 import { groupDefault, groupKeys, groupSynonym } from './group-config.ts';
-import { defaultText, findBrokerKey, findThrottleKey } from './settings.ts';
 import { isStoredDefault } from './tiered-storage.ts';
 import { brokerDefault } from './topic-config.ts';
-import { parseValue } from './value.ts';
-import { ruleOf } from './value-rules.ts';
 
 /** Codes for the source of a value (`DescribeConfigsResponse.ConfigSource`). */
 export const ConfigSource = {

@@ -1,10 +1,10 @@
 /** Checks changes to the configuration of a running broker. */
 import { KafkaError } from '../../../protocol/errors.ts';
+import { listenerBaseName, listenerOwnName } from '../../common/config/broker-synonyms.ts';
+import type { ConfigKey } from '../../common/config/catalogue/key.ts';
 import { InvalidValueError } from '../../common/config/config-error.ts';
-import { listenerBaseName, listenerOwnName } from './broker-synonyms.ts';
-import type { ConfigKey } from './catalogue/key.ts';
-import { findBrokerKey, findThrottleKey, type Settings } from './settings.ts';
-import { parseValue, splitList } from './value.ts';
+import { findBrokerKey, findThrottleKey, type Settings } from '../../common/config/settings.ts';
+import { parseValue, splitList } from '../../common/config/value.ts';
 
 /** A change may at most double or halve these numbers. */
 const THREADS: ReadonlySet<string> = new Set([

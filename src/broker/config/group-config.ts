@@ -1,11 +1,11 @@
 /** Group configs (KIP-1240): allowed keys, the broker's limits, and defaults. */
 import { KafkaError } from '../../../protocol/errors.ts';
+import { groupResourceKeys, laterGroupKeys } from '../../common/config/catalogue/group.ts';
+import type { ConfigKey } from '../../common/config/catalogue/key.ts';
 import { InvalidValueError } from '../../common/config/config-error.ts';
+import { findBrokerKey, type Settings } from '../../common/config/settings.ts';
+import { parseValue, splitList } from '../../common/config/value.ts';
 import { assignorNames } from './assignors.ts';
-import { groupResourceKeys, laterGroupKeys } from './catalogue/group.ts';
-import type { ConfigKey } from './catalogue/key.ts';
-import { findBrokerKey, type Settings } from './settings.ts';
-import { parseValue, splitList } from './value.ts';
 
 const keys = { ...groupResourceKeys, ...laterGroupKeys };
 const catalogue: ReadonlyMap<string, ConfigKey> = new Map(Object.entries(keys));

@@ -2,17 +2,17 @@
 
 import { readFileSync } from 'node:fs';
 import { ConfigError } from '../../common/config/config-error.ts';
+import { parseEndpoints } from '../../common/config/listeners.ts';
+import { Settings } from '../../common/config/settings.ts';
+import { splitList } from '../../common/config/value.ts';
 import { whyUnreadable } from '../../common/platform/files/disk-advice.ts';
 import type { BrokerConfig } from './broker-config.ts';
 import { buildBrokerConfig } from './broker-config-builder.ts';
-import { parseEndpoints } from './listeners/listeners.ts';
-import { Settings } from './settings.ts';
 import { earlierLogDir } from './sources/earlier-log-dir.ts';
 import { clusterIdFromEnvironment, propertiesFromEnvironment } from './sources/environment.ts';
 import { readImageSecrets, readJaasFile } from './sources/image-files.ts';
 import { replaceOldListenerKeys } from './sources/old-listener-keys.ts';
 import { parsePropertiesFile } from './sources/properties-file.ts';
-import { splitList } from './value.ts';
 import { requireKnownKey, warningsAbout } from './warnings.ts';
 
 export interface ConfigSources {

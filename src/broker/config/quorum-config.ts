@@ -1,7 +1,7 @@
 /** A node's roles, and where it finds the controllers of its cluster (KIP-595, KIP-853). Messages follow Kafka's rules. */
 import { ConfigError } from '../../common/config/config-error.ts';
-import type { Settings } from './settings.ts';
-import { splitList } from './value.ts';
+import type { Settings } from '../../common/config/settings.ts';
+import { splitList } from '../../common/config/value.ts';
 
 /** `process.roles`. */
 export interface Roles {

@@ -1,6 +1,7 @@
 /** The configs of a share group that the leaders of its partitions act on. */
+
+import type { Settings } from '../../common/config/settings.ts';
 import { groupDefault, groupNumber } from './group-config.ts';
-import type { Settings } from './settings.ts';
 
 /** Each delay varies by this part in both directions, so that records that failed together do not return together. */
 const JITTER = 0.2;

@@ -1,13 +1,13 @@
 /** The configs of tiered storage (KIP-405, KIP-950, KIP-1241): their effective values, and Kafka's checks of them. */
 
 import { KafkaError } from '../../../protocol/errors.ts';
+import type { topicKeys } from '../../common/config/catalogue/topic.ts';
 import { ConfigError } from '../../common/config/config-error.ts';
+import type { Settings } from '../../common/config/settings.ts';
+import { isInternalTopic, REMOTE_METADATA_TOPIC } from '../../common/config/system-topics.ts';
+import { splitList } from '../../common/config/value.ts';
 import type { TieringConfig } from '../log/log-config.ts';
 import type { BrokerConfig } from './broker-config.ts';
-import type { topicKeys } from './catalogue/topic.ts';
-import type { Settings } from './settings.ts';
-import { isInternalTopic, REMOTE_METADATA_TOPIC } from './system-topics.ts';
-import { splitList } from './value.ts';
 
 export const REMOTE_STORAGE_ENABLE = 'remote.storage.enable';
 /**

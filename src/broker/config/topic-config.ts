@@ -1,14 +1,16 @@
 /** The configuration of a topic: its own values over the broker's defaults, which have other names and units. */
+
 import { KafkaError } from '../../../protocol/errors.ts';
-import { didYouMean } from '../../common/collections/closest-name.ts';
+import type { ActedOnTopicKey } from '../../common/config/acted-on.ts';
+import type { ConfigKey } from '../../common/config/catalogue/key.ts';
+import { topicKeys } from '../../common/config/catalogue/topic.ts';
+import { topicSynonyms } from '../../common/config/catalogue/topic-synonyms.ts';
 import { InvalidValueError } from '../../common/config/config-error.ts';
+import type { Settings } from '../../common/config/settings.ts';
+import { findTopicKey, inMilliseconds } from '../../common/config/topic-keys.ts';
+import { type ParsedValue, parseValue, splitList } from '../../common/config/value.ts';
 import type { LogConfig } from '../log/log-config.ts';
-import type { ActedOnTopicKey } from './acted-on.ts';
 import type { BrokerConfig } from './broker-config.ts';
-import type { ConfigKey } from './catalogue/key.ts';
-import { topicKeys } from './catalogue/topic.ts';
-import { topicSynonyms } from './catalogue/topic-synonyms.ts';
-import type { Settings } from './settings.ts';
 import {
   allowsTieredTopics,
   REMOTE_STORAGE_ENABLE,
@@ -17,28 +19,10 @@ import {
   tieringOf,
   validateTiering,
 } from './tiered-storage.ts';
-import { type ParsedValue, parseValue, splitList } from './value.ts';
 
 type TopicKey = keyof typeof topicKeys;
 
-const catalogue: ReadonlyMap<string, ConfigKey> = new Map(Object.entries(topicKeys));
 const synonyms: ReadonlyMap<string, readonly string[]> = new Map(Object.entries(topicSynonyms));
-
-const MS_PER_UNIT: readonly (readonly [suffix: string, ms: number])[] = [
-  ['.hours', 3_600_000],
-  ['.minutes', 60_000],
-];
-
-export function findTopicKey(name: string): ConfigKey | undefined {
-  return catalogue.get(name);
-}
-
-/** As `validateTopicConfigs`, with a suggestion after Kafka's message. */
-export function refuseUnknownTopicConfigs(configs: object = {}): void {
-  const unknown = Object.keys(configs).find((name) => !catalogue.has(name));
-  if (unknown === undefined) return;
-  throw invalid(`Unknown topic config name: ${unknown}.${didYouMean(unknown, [...catalogue.keys()])}`);
-}
 
 /** The effective value for a topic with `overrides`. Throws `InvalidValueError` for an invalid override. */
 export function topicValue(settings: Settings, overrides: ReadonlyMap<string, string>, name: TopicKey): ParsedValue {
@@ -46,13 +30,6 @@ export function topicValue(settings: Settings, overrides: ReadonlyMap<string, st
   const override = overrides.get(name);
   const text = override ?? brokerDefault(settings, name);
   return text === null ? { value: null, text: '' } : parseValue(name, key, text);
-}
-
-/** Converts the value of a key that counts hours or minutes. A negative one means no limit. */
-export function inMilliseconds(name: string, text: string): string {
-  const unit = MS_PER_UNIT.find(([suffix]) => name.endsWith(suffix));
-  if (unit === undefined) return text;
-  return text.startsWith('-') ? '-1' : String(Number(text) * unit[1]);
 }
 
 /** The default of `name` as text: the first of its broker keys that is set, converted to ms. */
@@ -63,7 +40,7 @@ export function brokerDefault(settings: Settings, name: TopicKey): string | null
     const inMs = inMilliseconds(synonym, text);
     return name === 'retention.ms' && inMs.startsWith('-') ? '-1' : inMs;
   }
-  return catalogue.get(name)?.default ?? null;
+  return findTopicKey(name)?.default ?? null;
 }
 
 /** The settings for the logs of a topic with `overrides`. */
@@ -132,8 +109,9 @@ export function validateTopicConfigs(
   overrides: ReadonlyMap<string, string>,
   { topic = '', before }: { readonly topic?: string; readonly before?: ReadonlyMap<string, string> } = {},
 ): void {
-  for (const name of overrides.keys()) if (!catalogue.has(name)) throw invalid(`Unknown topic config name: ${name}`);
-  for (const [name, value] of overrides) checkValue(name, catalogue.get(name)!, value);
+  for (const name of overrides.keys())
+    if (findTopicKey(name) === undefined) throw invalid(`Unknown topic config name: ${name}`);
+  for (const [name, value] of overrides) checkValue(name, findTopicKey(name)!, value);
   const minimum = topicValue(broker.settings, overrides, 'min.compaction.lag.ms');
   const maximum = topicValue(broker.settings, overrides, 'max.compaction.lag.ms');
   if (BigInt(minimum.text) > BigInt(maximum.text)) {

@@ -1,11 +1,11 @@
 import { closestName } from '../../common/collections/closest-name.ts';
+import { ACTED_ON } from '../../common/config/acted-on.ts';
+import { listenerBaseName, listenerOwnName } from '../../common/config/broker-synonyms.ts';
 import { ConfigError } from '../../common/config/config-error.ts';
-import { ACTED_ON } from './acted-on.ts';
-import { listenerBaseName, listenerOwnName } from './broker-synonyms.ts';
-import { CAPPED_WHILE_UNSET } from './samsa-defaults.ts';
+import { CAPPED_WHILE_UNSET } from '../../common/config/samsa-defaults.ts';
+import { brokerKeyNames, defaultText, findBrokerKey, type Settings } from '../../common/config/settings.ts';
 import { AUTHORIZER_KEYS } from './security/authorizer-config.ts';
 import { SASL_MECHANISMS } from './security/sasl-config.ts';
-import { brokerKeyNames, defaultText, findBrokerKey, type Settings } from './settings.ts';
 
 /** Prefixes of keys that Kafka passes on to plug-ins and listeners. Such keys are never unknown. */
 const PREFIXES = ['listener.name.', 'config.providers.', 'rlmm.config.', 'rsm.config.', 'metrics.context.'];

@@ -2,15 +2,16 @@
  * Produce (KIP-98, KIP-516). Kafka serves versions 3–13 but advertises 0–13, because librdkafka needs that
  * (KAFKA-18659). Versions 0–2 are answered with UNSUPPORTED_VERSION.
  */
+
+import { AclOperation } from '../../../protocol/acls.ts';
 import { ErrorCode, type ErrorName, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import { BATCH_HEADER_BYTES, LOG_OVERHEAD_BYTES } from '../../../protocol/records/batch.ts';
 import { produceRequest, produceResponse } from '../../../protocol/schema/00-produce.ts';
 import type { Decoded, Encodable } from '../../../protocol/schema/table.ts';
 import { SyncPromise } from '../../common/async/sync-promise.ts';
-import { isInternalTopic } from '../config/system-topics.ts';
+import { isInternalTopic } from '../../common/config/system-topics.ts';
 import { InvalidRecordError } from '../log/appends/invalid-record-error.ts';
 import type { AppendInfo, AppendListener, TransactionRules } from '../log/log.ts';
-import { AclOperation } from '../metadata/image/acls.ts';
 import type { Leader, UncommittedAppend } from '../replication/leader.ts';
 import type { Partition } from '../replication/partition.ts';
 import { checkTopicAccess } from './access/access.ts';

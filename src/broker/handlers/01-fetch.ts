@@ -1,18 +1,18 @@
 /** Fetch (KIP-74 limits, KIP-98 isolation, KIP-227 sessions, KIP-320 epochs, KIP-516 topic ids, KIP-595 divergence). */
 
+import { AclOperation, topicForbidden } from '../../../protocol/acls.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { fetchRequest, fetchResponse } from '../../../protocol/schema/01-fetch.ts';
 import type { Decoded, Encodable } from '../../../protocol/schema/table.ts';
 import { ZERO_UUID } from '../../../protocol/wire/uuid-text.ts';
 import type { Isolation } from '../log/log.ts';
-import { AclOperation } from '../metadata/image/acls.ts';
 import { closestReplica } from '../replication/closest-replica.ts';
 import { Fetch, type FetchReads } from '../replication/fetch.ts';
 import { FOLLOWERS } from '../replication/fetch-memory.ts';
 import type { FetchContext } from '../replication/fetch-session.ts';
 import type { Partition } from '../replication/partition.ts';
 import { type FetchPartition, failedRead, type PartitionRead } from '../replication/partition-read.ts';
-import { checkTopicAccess, mayActAsNode, topicForbidden } from './access/access.ts';
+import { checkTopicAccess, mayActAsNode } from './access/access.ts';
 import type { BrokerContext } from './context.ts';
 import { handler } from './handler.ts';
 import { poolClientOf, type RequestContext } from './request-context.ts';

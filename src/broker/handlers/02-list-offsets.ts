@@ -1,9 +1,10 @@
 /** ListOffsets (KIP-79, KIP-207, KIP-734 max timestamp, KIP-405 and KIP-1005 tiered offsets). */
+
+import { AclOperation } from '../../../protocol/acls.ts';
 import { ErrorCode, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import { listOffsetsRequest, listOffsetsResponse } from '../../../protocol/schema/02-list-offsets.ts';
 import type { Decoded, Encodable } from '../../../protocol/schema/table.ts';
 import type { Isolation } from '../log/log.ts';
-import { AclOperation } from '../metadata/image/acls.ts';
 import type { Partition } from '../replication/partition.ts';
 import { checkTopicAccess } from './access/access.ts';
 import { handler } from './handler.ts';

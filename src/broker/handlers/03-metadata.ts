@@ -1,13 +1,13 @@
 /** Metadata (KIP-516 topic ids, KIP-700): brokers and topics. Missing topics are created if this is allowed. */
 
+import { AclOperation, topicForbidden } from '../../../protocol/acls.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { metadataRequest, metadataResponse } from '../../../protocol/schema/03-metadata.ts';
 import type { Decoded, Encodable } from '../../../protocol/schema/table.ts';
 import { ZERO_UUID } from '../../../protocol/wire/uuid-text.ts';
-import { isInternalTopic } from '../config/system-topics.ts';
-import { AclOperation } from '../metadata/image/acls.ts';
+import { isInternalTopic } from '../../common/config/system-topics.ts';
 import { isReplicaOffline, type MetadataImage, type TopicImage } from '../metadata/image/image.ts';
-import { mayDoToCluster, mayDoToTopic, topicForbidden } from './access/access.ts';
+import { mayDoToCluster, mayDoToTopic } from './access/access.ts';
 import { clusterOperations, topicOperations } from './access/authorized-operations.ts';
 import type { BrokerContext } from './context.ts';
 import { handler } from './handler.ts';

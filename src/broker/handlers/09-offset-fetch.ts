@@ -1,13 +1,13 @@
 /** OffsetFetch for one or several groups (KIP-709). Hides topics that the client may not describe. */
 
+import { AclOperation, groupForbidden } from '../../../protocol/acls.ts';
 import { ErrorCode, type ErrorName, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import { offsetFetchRequest, offsetFetchResponse } from '../../../protocol/schema/09-offset-fetch.ts';
 import type { Decoded } from '../../../protocol/schema/table.ts';
 import { ZERO_UUID } from '../../../protocol/wire/uuid-text.ts';
-import { GROUP_METADATA_TOPIC } from '../config/system-topics.ts';
+import { GROUP_METADATA_TOPIC } from '../../common/config/system-topics.ts';
 import type { FetchedOffset, GroupReader, TopicPartitionOfGroup } from '../coordinator/group/requests.ts';
-import { AclOperation } from '../metadata/image/acls.ts';
-import { groupForbidden, mayDoToGroup, mayDoToTopic } from './access/access.ts';
+import { mayDoToGroup, mayDoToTopic } from './access/access.ts';
 import type { BrokerContext } from './context.ts';
 import { handler } from './handler.ts';
 import type { RequestContext } from './request-context.ts';

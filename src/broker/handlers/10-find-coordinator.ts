@@ -2,18 +2,13 @@
  * FindCoordinator for one or several keys (KIP-699). The first request creates the coordinator's topic and waits until
  * it is ready.
  */
+
+import { AclOperation, clusterForbidden, groupForbidden } from '../../../protocol/acls.ts';
 import { ErrorCode, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import { findCoordinatorRequest, findCoordinatorResponse } from '../../../protocol/schema/10-find-coordinator.ts';
 import { KeyType } from '../coordinator/coordinators.ts';
 import { coordinatorKey, parseCoordinatorKey } from '../coordinator/share/coordinator-key.ts';
-import { AclOperation } from '../metadata/image/acls.ts';
-import {
-  checkTransactionalIdAccess,
-  clusterForbidden,
-  groupForbidden,
-  mayActAsNode,
-  mayDoToGroup,
-} from './access/access.ts';
+import { checkTransactionalIdAccess, mayActAsNode, mayDoToGroup } from './access/access.ts';
 import type { BrokerContext } from './context.ts';
 import { handler } from './handler.ts';
 import type { RequestContext } from './request-context.ts';

@@ -1,9 +1,10 @@
 /** DescribeGroups: classic groups with their members. */
+
+import { AclOperation, groupForbidden } from '../../../protocol/acls.ts';
 import { toKafkaError } from '../../../protocol/errors.ts';
 import { describeGroupsRequest, describeGroupsResponse } from '../../../protocol/schema/15-describe-groups.ts';
 import type { DescribedGroup } from '../coordinator/group/requests.ts';
-import { AclOperation } from '../metadata/image/acls.ts';
-import { groupForbidden, mayDoToGroup } from './access/access.ts';
+import { mayDoToGroup } from './access/access.ts';
 import { groupOperations } from './access/authorized-operations.ts';
 import type { BrokerContext } from './context.ts';
 import { handler } from './handler.ts';

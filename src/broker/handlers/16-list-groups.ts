@@ -1,6 +1,7 @@
 /** ListGroups, filtered by state (KIP-518) and type (KIP-848). */
+
+import { AclOperation } from '../../../protocol/acls.ts';
 import { listGroupsRequest, listGroupsResponse } from '../../../protocol/schema/16-list-groups.ts';
-import { AclOperation } from '../metadata/image/acls.ts';
 import { mayDoToCluster, mayDoToGroup } from './access/access.ts';
 import { handler } from './handler.ts';
 

@@ -1,10 +1,10 @@
 /** CreateTopics (KIP-464 defaults, KIP-525 configs in the response). Topics are usable when this returns. */
 
+import { AclOperation } from '../../../protocol/acls.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { createTopicsRequest, createTopicsResponse } from '../../../protocol/schema/19-create-topics.ts';
 import { ZERO_UUID } from '../../../protocol/wire/uuid-text.ts';
 import { createTopics as decide } from '../metadata/control/topic-control.ts';
-import { AclOperation } from '../metadata/image/acls.ts';
 import { mayDoToCluster, mayDoToTopic } from './access/access.ts';
 import { handler } from './handler.ts';
 

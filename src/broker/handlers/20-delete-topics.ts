@@ -1,12 +1,12 @@
 /** DeleteTopics by name or id (KIP-516). */
 
+import { AclOperation } from '../../../protocol/acls.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { deleteTopicsRequest, deleteTopicsResponse } from '../../../protocol/schema/20-delete-topics.ts';
 import type { Decoded } from '../../../protocol/schema/table.ts';
 import { ZERO_UUID } from '../../../protocol/wire/uuid-text.ts';
 import { textKey } from '../../common/collections/safe-keys.ts';
 import { deleteTopics as decide } from '../metadata/control/topic-control.ts';
-import { AclOperation } from '../metadata/image/acls.ts';
 import { mayDoToCluster, mayDoToTopic } from './access/access.ts';
 import type { BrokerContext } from './context.ts';
 import { handler } from './handler.ts';

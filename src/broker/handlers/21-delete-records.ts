@@ -1,9 +1,10 @@
 /** DeleteRecords (KIP-107): moves the log start to an offset or to the high watermark (−1), on all live replicas. */
+
+import { AclOperation } from '../../../protocol/acls.ts';
 import { ErrorCode, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import { deleteRecordsRequest, deleteRecordsResponse } from '../../../protocol/schema/21-delete-records.ts';
-import { isInternalTopic, REMOTE_METADATA_TOPIC } from '../config/system-topics.ts';
+import { isInternalTopic, REMOTE_METADATA_TOPIC } from '../../common/config/system-topics.ts';
 import type { TopicPartition } from '../log/log.ts';
-import { AclOperation } from '../metadata/image/acls.ts';
 import type { Partition } from '../replication/partition.ts';
 import { checkTopicAccess } from './access/access.ts';
 import type { BrokerContext } from './context.ts';

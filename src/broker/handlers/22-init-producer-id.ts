@@ -1,10 +1,10 @@
 /** InitProducerId for idempotent and transactional producers (KIP-98, KIP-360). */
 
+import { AclOperation, clusterForbidden } from '../../../protocol/acls.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { initProducerIdRequest, initProducerIdResponse } from '../../../protocol/schema/22-init-producer-id.ts';
 import type { ProducerIdentity } from '../coordinator/transaction/requests.ts';
-import { AclOperation } from '../metadata/image/acls.ts';
-import { checkTransactionalIdAccess, clusterForbidden, mayProduceIdempotently } from './access/access.ts';
+import { checkTransactionalIdAccess, mayProduceIdempotently } from './access/access.ts';
 import { handler } from './handler.ts';
 import { poolClientOf } from './request-context.ts';
 import { fencingErrorCode } from './shared/fencing-error.ts';

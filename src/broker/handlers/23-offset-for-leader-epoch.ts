@@ -1,10 +1,11 @@
 /** OffsetForLeaderEpoch (KIP-101, KIP-320): the end of an epoch in the leader's log. */
+
+import { AclOperation } from '../../../protocol/acls.ts';
 import { ErrorCode, toKafkaError } from '../../../protocol/errors.ts';
 import {
   offsetForLeaderEpochRequest,
   offsetForLeaderEpochResponse,
 } from '../../../protocol/schema/23-offset-for-leader-epoch.ts';
-import { AclOperation } from '../metadata/image/acls.ts';
 import { checkTopicAccess, mayDoToCluster } from './access/access.ts';
 import { handler } from './handler.ts';
 

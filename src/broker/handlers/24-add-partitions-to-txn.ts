@@ -2,16 +2,17 @@
  * AddPartitionsToTxn (KIP-98, KIP-890). Clients send versions 0–3 with one transaction, brokers version 4 and later with
  * several. Brokers add partitions for newer clients, or only ask whether partitions belong to a transaction.
  */
+
+import { AclOperation, clusterForbidden } from '../../../protocol/acls.ts';
 import { type ErrorName, toKafkaError } from '../../../protocol/errors.ts';
 import {
   addPartitionsToTxnRequest,
   addPartitionsToTxnResponse,
 } from '../../../protocol/schema/24-add-partitions-to-txn.ts';
 import type { Decoded } from '../../../protocol/schema/table.ts';
-import { isInternalTopic } from '../config/system-topics.ts';
+import { isInternalTopic } from '../../common/config/system-topics.ts';
 import type { PartitionsRequest } from '../coordinator/transaction/requests.ts';
-import { AclOperation } from '../metadata/image/acls.ts';
-import { checkTransactionalIdAccess, clusterForbidden, mayActAsNode, mayDoToTopic } from './access/access.ts';
+import { checkTransactionalIdAccess, mayActAsNode, mayDoToTopic } from './access/access.ts';
 import type { BrokerContext } from './context.ts';
 import { handler } from './handler.ts';
 import type { RequestContext } from './request-context.ts';

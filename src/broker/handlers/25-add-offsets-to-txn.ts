@@ -1,9 +1,10 @@
 /** AddOffsetsToTxn: clients before transaction.version 2 add a group's offsets to their transaction (KIP-98). */
+
+import { AclOperation, groupForbidden } from '../../../protocol/acls.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { addOffsetsToTxnRequest, addOffsetsToTxnResponse } from '../../../protocol/schema/25-add-offsets-to-txn.ts';
-import { GROUP_METADATA_TOPIC } from '../config/system-topics.ts';
-import { AclOperation } from '../metadata/image/acls.ts';
-import { checkTransactionalIdAccess, groupForbidden, mayDoToGroup } from './access/access.ts';
+import { GROUP_METADATA_TOPIC } from '../../common/config/system-topics.ts';
+import { checkTransactionalIdAccess, mayDoToGroup } from './access/access.ts';
 import { handler } from './handler.ts';
 import { fencingErrorCode } from './shared/fencing-error.ts';
 

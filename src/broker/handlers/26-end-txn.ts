@@ -1,7 +1,8 @@
 /** EndTxn: commits or aborts (KIP-98). From version 5 on the answer contains the next epoch (KIP-890). */
+
+import { AclOperation } from '../../../protocol/acls.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { endTxnRequest, endTxnResponse } from '../../../protocol/schema/26-end-txn.ts';
-import { AclOperation } from '../metadata/image/acls.ts';
 import { checkTransactionalIdAccess } from './access/access.ts';
 import { handler } from './handler.ts';
 import { fencingErrorCode } from './shared/fencing-error.ts';

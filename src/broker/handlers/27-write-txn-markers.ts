@@ -2,14 +2,15 @@
  * WriteTxnMarkers (KIP-98, KIP-890): ends transactions on partitions that this broker leads. Sent by transaction
  * coordinators, and by administrators who abort a hanging transaction (KIP-664).
  */
+
+import { AclOperation, clusterForbidden } from '../../../protocol/acls.ts';
 import { ErrorCode, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import { buildEndTxnMarker } from '../../../protocol/records/control.ts';
 import { writeTxnMarkersRequest, writeTxnMarkersResponse } from '../../../protocol/schema/27-write-txn-markers.ts';
 import type { Decoded } from '../../../protocol/schema/table.ts';
-import { GROUP_METADATA_TOPIC } from '../config/system-topics.ts';
+import { GROUP_METADATA_TOPIC } from '../../common/config/system-topics.ts';
 import type { TopicPartition } from '../log/log.ts';
-import { AclOperation } from '../metadata/image/acls.ts';
-import { clusterForbidden, mayActAsNode, mayDoToCluster } from './access/access.ts';
+import { mayActAsNode, mayDoToCluster } from './access/access.ts';
 import type { BrokerContext } from './context.ts';
 import { handler } from './handler.ts';
 import { appendCommitted } from './shared/append-committed.ts';

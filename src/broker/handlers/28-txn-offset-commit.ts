@@ -3,11 +3,11 @@
  * from 6 on with topic ids.
  */
 
+import { AclOperation, groupForbidden } from '../../../protocol/acls.ts';
 import type { ErrorName } from '../../../protocol/errors.ts';
 import { txnOffsetCommitRequest, txnOffsetCommitResponse } from '../../../protocol/schema/28-txn-offset-commit.ts';
 import type { CommitRequest } from '../coordinator/group/requests.ts';
-import { AclOperation } from '../metadata/image/acls.ts';
-import { checkTransactionalIdAccess, groupForbidden, mayDoToGroup } from './access/access.ts';
+import { checkTransactionalIdAccess, mayDoToGroup } from './access/access.ts';
 import { handler } from './handler.ts';
 import { poolClientOf } from './request-context.ts';
 import { respondToCommits } from './shared/commit-responses.ts';

@@ -1,7 +1,8 @@
 /** DescribeConfigs (KIP-133, KIP-226 synonyms, KIP-412 loggers, KIP-714 client metrics, KIP-848 groups). */
+
+import { AclOperation } from '../../../protocol/acls.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { describeConfigsRequest, describeConfigsResponse } from '../../../protocol/schema/32-describe-configs.ts';
-import { AclOperation } from '../metadata/image/acls.ts';
 import { ConfigResource } from '../metadata/image/image.ts';
 import { checkConfigAccess } from './access/access.ts';
 import { handler } from './handler.ts';

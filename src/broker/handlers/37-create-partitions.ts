@@ -1,8 +1,9 @@
 /** CreatePartitions (KIP-195). The new partitions are usable when this returns. */
+
+import { AclOperation } from '../../../protocol/acls.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { createPartitionsRequest, createPartitionsResponse } from '../../../protocol/schema/37-create-partitions.ts';
 import { createPartitions as decide } from '../metadata/control/topic-control.ts';
-import { AclOperation } from '../metadata/image/acls.ts';
 import { mayDoToTopic } from './access/access.ts';
 import { handler } from './handler.ts';
 

@@ -1,12 +1,13 @@
 /** CreateDelegationToken (KIP-48, KIP-373 for other users). */
+
+import { AclOperation, ResourceType } from '../../../protocol/acls.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import {
   createDelegationTokenRequest,
   createDelegationTokenResponse,
 } from '../../../protocol/schema/38-create-delegation-token.ts';
+import { principalName } from '../../common/security/principal.ts';
 import { createToken as decide } from '../metadata/control/token-control.ts';
-import { AclOperation, ResourceType } from '../metadata/image/acls.ts';
-import { principalName } from '../security/principal.ts';
 import { isAllowed } from './access/access.ts';
 import { checkTokenRequest, namedOr, wirePrincipal } from './access/token-requests.ts';
 import { handler } from './handler.ts';

@@ -4,8 +4,8 @@ import {
   renewDelegationTokenRequest,
   renewDelegationTokenResponse,
 } from '../../../protocol/schema/39-renew-delegation-token.ts';
+import { principalName } from '../../common/security/principal.ts';
 import { renewToken as decide } from '../metadata/control/token-control.ts';
-import { principalName } from '../security/principal.ts';
 import { checkTokenRequest } from './access/token-requests.ts';
 import { handler } from './handler.ts';
 

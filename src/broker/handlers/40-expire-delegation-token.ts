@@ -4,8 +4,8 @@ import {
   expireDelegationTokenRequest,
   expireDelegationTokenResponse,
 } from '../../../protocol/schema/40-expire-delegation-token.ts';
+import { principalName } from '../../common/security/principal.ts';
 import { expireToken as decide } from '../metadata/control/token-control.ts';
-import { principalName } from '../security/principal.ts';
 import { checkTokenRequest } from './access/token-requests.ts';
 import { handler } from './handler.ts';
 

@@ -1,13 +1,14 @@
 /** DescribeDelegationToken (KIP-48, KIP-373): the client's own tokens and others that it may describe. */
+
+import { AclOperation, ResourceType } from '../../../protocol/acls.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import {
   describeDelegationTokenRequest,
   describeDelegationTokenResponse,
 } from '../../../protocol/schema/41-describe-delegation-token.ts';
+import { principalName } from '../../common/security/principal.ts';
 import { isOwnerOrRenewer, tokenHmac } from '../metadata/control/token-control.ts';
-import { AclOperation, ResourceType } from '../metadata/image/acls.ts';
 import { type DelegationToken, securityRecords } from '../metadata/image/security-records.ts';
-import { principalName } from '../security/principal.ts';
 import { isAllowed } from './access/access.ts';
 import { checkTokenRequest, wirePrincipal } from './access/token-requests.ts';
 import { handler } from './handler.ts';

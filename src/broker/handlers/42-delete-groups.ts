@@ -1,8 +1,9 @@
 /** DeleteGroups (KIP-229). Each group succeeds or fails separately. */
+
+import { AclOperation, groupForbidden } from '../../../protocol/acls.ts';
 import { ErrorCode, toKafkaError } from '../../../protocol/errors.ts';
 import { deleteGroupsRequest, deleteGroupsResponse } from '../../../protocol/schema/42-delete-groups.ts';
-import { AclOperation } from '../metadata/image/acls.ts';
-import { groupForbidden, mayDoToGroup } from './access/access.ts';
+import { mayDoToGroup } from './access/access.ts';
 import { handler } from './handler.ts';
 
 export const deleteGroups = handler({

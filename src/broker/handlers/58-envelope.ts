@@ -2,7 +2,7 @@
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { envelopeRequest, envelopeResponse } from '../../../protocol/schema/58-envelope.ts';
 import { inMemory } from '../../../protocol/wire/message-part.ts';
-import { decodePrincipal, type Principal } from '../security/principal.ts';
+import { decodePrincipal, type Principal } from '../../common/security/principal.ts';
 import { handler } from './handler.ts';
 import { contextWithin } from './request-context.ts';
 

@@ -2,10 +2,11 @@
  * DescribeCluster (KIP-700, KIP-919): the brokers, or on a controller listener the controllers, with the addresses for
  * this listener's clients.
  */
+
+import { AclOperation, clusterForbidden } from '../../../protocol/acls.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { describeClusterRequest, describeClusterResponse } from '../../../protocol/schema/60-describe-cluster.ts';
-import { AclOperation } from '../metadata/image/acls.ts';
-import { clusterForbidden, mayDoToCluster } from './access/access.ts';
+import { mayDoToCluster } from './access/access.ts';
 import { clusterOperations } from './access/authorized-operations.ts';
 import type { BrokerContext } from './context.ts';
 import { handler } from './handler.ts';

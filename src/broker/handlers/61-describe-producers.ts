@@ -1,9 +1,10 @@
 /** DescribeProducers (KIP-664): the producers that a partition remembers, and their open transactions. */
+
+import { AclOperation } from '../../../protocol/acls.ts';
 import { ErrorCode, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import { describeProducersRequest, describeProducersResponse } from '../../../protocol/schema/61-describe-producers.ts';
 import type { Log, TopicPartition } from '../log/log.ts';
 import { invalidTopicName } from '../metadata/control/topic-names.ts';
-import { AclOperation } from '../metadata/image/acls.ts';
 import { checkTopicAccess } from './access/access.ts';
 import type { BrokerContext } from './context.ts';
 import { handler } from './handler.ts';

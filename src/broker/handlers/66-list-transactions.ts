@@ -1,10 +1,10 @@
 /** ListTransactions, filtered by state, producer, duration (KIP-994) and id (KIP-1152). */
 
+import { AclOperation, ResourceType } from '../../../protocol/acls.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { listTransactionsRequest, listTransactionsResponse } from '../../../protocol/schema/66-list-transactions.ts';
-import { PatternError, type PatternMatcher } from '../config/pattern-matcher.ts';
+import { PatternError, type PatternMatcher } from '../../common/patterns/pattern-matcher.ts';
 import type { ListedTransaction } from '../coordinator/transaction/requests.ts';
-import { AclOperation, ResourceType } from '../metadata/image/acls.ts';
 import { isAllowed, isAllowedSomewhere } from './access/access.ts';
 import { handler } from './handler.ts';
 import { matcherFor } from './shared/client-patterns.ts';

@@ -1,11 +1,11 @@
 /** ConsumerGroupHeartbeat: the membership of a consumer group (KIP-848). */
 
+import { AclOperation } from '../../../protocol/acls.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import {
   consumerGroupHeartbeatRequest,
   consumerGroupHeartbeatResponse,
 } from '../../../protocol/schema/68-consumer-group-heartbeat.ts';
-import { AclOperation } from '../metadata/image/acls.ts';
 import { mayDoToTopic } from './access/access.ts';
 import { checkConsumerProtocol } from './access/group-protocol.ts';
 import { handler } from './handler.ts';

@@ -4,7 +4,7 @@ import {
   controllerRegistrationRequest,
   controllerRegistrationResponse,
 } from '../../../protocol/schema/70-controller-registration.ts';
-import { SECURITY_PROTOCOLS } from '../config/listeners/listeners.ts';
+import { SECURITY_PROTOCOLS } from '../../common/config/listeners.ts';
 import { registerController as decide } from '../metadata/control/broker-control.ts';
 import { handler } from './handler.ts';
 

@@ -1,12 +1,13 @@
 /** DescribeTopicPartitions (KIP-966): topics sorted by name, paged with a cursor. */
+
+import { AclOperation } from '../../../protocol/acls.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import {
   describeTopicPartitionsRequest,
   describeTopicPartitionsResponse,
 } from '../../../protocol/schema/75-describe-topic-partitions.ts';
 import type { Encodable } from '../../../protocol/schema/table.ts';
-import { isInternalTopic } from '../config/system-topics.ts';
-import { AclOperation } from '../metadata/image/acls.ts';
+import { isInternalTopic } from '../../common/config/system-topics.ts';
 import { isReplicaOffline, type MetadataImage, type PartitionRegistration } from '../metadata/image/image.ts';
 import { mayDoToTopic } from './access/access.ts';
 import { topicOperations } from './access/authorized-operations.ts';

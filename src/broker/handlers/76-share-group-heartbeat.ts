@@ -1,11 +1,11 @@
 /** ShareGroupHeartbeat: the membership of a share group (KIP-932). */
 
+import { AclOperation } from '../../../protocol/acls.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import {
   shareGroupHeartbeatRequest,
   shareGroupHeartbeatResponse,
 } from '../../../protocol/schema/76-share-group-heartbeat.ts';
-import { AclOperation } from '../metadata/image/acls.ts';
 import { mayDoToTopic } from './access/access.ts';
 import { checkShareMemberId, checkShareProtocol } from './access/group-protocol.ts';
 import { handler } from './handler.ts';

@@ -1,4 +1,6 @@
 /** StreamsGroupHeartbeat: the membership of a streams group (KIP-1071). Creates missing internal topics as the client's principal. */
+
+import { AclOperation } from '../../../protocol/acls.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import {
   streamsGroupHeartbeatRequest,
@@ -7,7 +9,6 @@ import {
 import type { StreamsOutcome } from '../coordinator/group/streams/request.ts';
 import { isStatus, shortened } from '../coordinator/group/streams/status.ts';
 import { checkedTopics } from '../coordinator/group/streams/topology.ts';
-import { AclOperation } from '../metadata/image/acls.ts';
 import { mayDoToCluster, mayDoToTopic } from './access/access.ts';
 import { checkStreamsProtocol } from './access/group-protocol.ts';
 import type { BrokerContext } from './context.ts';

@@ -1,12 +1,13 @@
 /** DescribeShareGroupOffsets: where share groups are in partitions (KIP-932), and their lag (KIP-1226). */
+
+import { AclOperation, groupForbidden, topicForbidden } from '../../../protocol/acls.ts';
 import { KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import {
   describeShareGroupOffsetsRequest,
   describeShareGroupOffsetsResponse,
 } from '../../../protocol/schema/90-describe-share-group-offsets.ts';
-import { AclOperation } from '../metadata/image/acls.ts';
 import { deliveriesIn } from '../share/deliveries.ts';
-import { groupForbidden, mayDoToGroup, mayDoToTopic, topicForbidden } from './access/access.ts';
+import { mayDoToGroup, mayDoToTopic } from './access/access.ts';
 import { checkShareProtocol } from './access/group-protocol.ts';
 import type { BrokerContext, SharePosition } from './context.ts';
 import { handler } from './handler.ts';

@@ -1,12 +1,12 @@
 /** AlterShareGroupOffsets (KIP-932): sets where a share group without members continues. Creates the group if it is new. */
 
+import { AclOperation, topicForbidden } from '../../../protocol/acls.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import {
   alterShareGroupOffsetsRequest,
   alterShareGroupOffsetsResponse,
 } from '../../../protocol/schema/91-alter-share-group-offsets.ts';
-import { AclOperation } from '../metadata/image/acls.ts';
-import { mayDoToTopic, topicForbidden } from './access/access.ts';
+import { mayDoToTopic } from './access/access.ts';
 import { checkShareProtocol } from './access/group-protocol.ts';
 import { handler } from './handler.ts';
 import { poolClientOf } from './request-context.ts';

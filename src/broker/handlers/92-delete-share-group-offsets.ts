@@ -1,11 +1,12 @@
 /** DeleteShareGroupOffsets (KIP-932): a share group without members forgets topics. */
+
+import { AclOperation, topicForbidden } from '../../../protocol/acls.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import {
   deleteShareGroupOffsetsRequest,
   deleteShareGroupOffsetsResponse,
 } from '../../../protocol/schema/92-delete-share-group-offsets.ts';
-import { AclOperation } from '../metadata/image/acls.ts';
-import { mayDoToTopic, topicForbidden } from './access/access.ts';
+import { mayDoToTopic } from './access/access.ts';
 import { checkShareProtocol } from './access/group-protocol.ts';
 import { handler } from './handler.ts';
 

@@ -1,8 +1,8 @@
 import { poolClient } from '../../common/collections/fair-pool.ts';
+import type { SecurityProtocol } from '../../common/config/listeners.ts';
 import { networkOf } from '../../common/platform/network/ip-address.ts';
-import type { SecurityProtocol } from '../config/listeners/listeners.ts';
+import { type Principal, principalName } from '../../common/security/principal.ts';
 import type { AccessDecision } from '../security/authorizer.ts';
-import { type Principal, principalName } from '../security/principal.ts';
 import type { RequestQuota } from '../security/quotas/request-quota.ts';
 import type { SaslSession } from '../security/sasl/session.ts';
 

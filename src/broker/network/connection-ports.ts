@@ -1,10 +1,10 @@
 import type { Scheduler } from '../../common/async/scheduler.ts';
 import type { BufferPool } from '../../common/collections/buffer-pool.ts';
 import type { FrameHandler } from '../../common/net/connection.ts';
+import type { NetLimits } from '../../common/net/limits.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import type { RepeatedWarnings } from '../../common/platform/logging/repeated-warnings.ts';
-import type { NetLimits } from './limits.ts';
 import type { RequestMemory } from './request-memory.ts';
 
 /** The services and limits that all connections of a server share. */

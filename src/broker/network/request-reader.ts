@@ -2,13 +2,13 @@ import { FrameSplitter } from '../../../protocol/wire/frame-splitter.ts';
 import { poolClient } from '../../common/collections/fair-pool.ts';
 import { keptCopy } from '../../common/collections/kept-copy.ts';
 import { isForNodes, type ListenerConfig } from '../../common/net/connection.ts';
+import { ALWAYS_BYTES, UNAUTHENTICATED_ALWAYS_BYTES, UNAUTHENTICATED_REQUEST_BYTES } from '../../common/net/limits.ts';
 import { type OtherProtocol, otherProtocol, TELLING_BYTES } from '../../common/net/other-protocols.ts';
 import type { Timer } from '../../common/platform/clock.ts';
 import { javaAddress, networkOf } from '../../common/platform/network/ip-address.ts';
 import type { Receiver, Socket } from '../../common/platform/network/network.ts';
 import type { ConnectionPorts } from './connection-ports.ts';
 import { assertReadingTransition, type ReadingState } from './connection-states.ts';
-import { ALWAYS_BYTES, UNAUTHENTICATED_ALWAYS_BYTES, UNAUTHENTICATED_REQUEST_BYTES } from './limits.ts';
 import { type MemoryWaiter, READ_BYTES, type RequestMemory } from './request-memory.ts';
 
 /** How long a client may take to log in. Kafka's clients wait half as long for a connection. */

@@ -1,6 +1,13 @@
 import { Scheduler } from '../../common/async/scheduler.ts';
 import { BufferPool } from '../../common/collections/buffer-pool.ts';
 import type { BoundListener, FrameHandler, ListenerConfig } from '../../common/net/connection.ts';
+import { ConnectionQuotas, type ConnectionQuotasOptions } from '../../common/net/connection-quotas.ts';
+import {
+  type ConnectionLimits,
+  DEFAULT_QUEUED_REQUEST_BYTES,
+  type NetLimits,
+  UNAUTHENTICATED_REQUEST_BYTES,
+} from '../../common/net/limits.ts';
 import type { Clock, Timer } from '../../common/platform/clock.ts';
 import { codeOf } from '../../common/platform/failure.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
@@ -10,13 +17,6 @@ import type { ListeningPort, Network, Receiver, Socket } from '../../common/plat
 import { readInto } from '../../common/platform/network/onread.ts';
 import type { ListenerTls, TlsFront } from '../../common/platform/network/tls-front.ts';
 import type { ConnectionPorts } from './connection-ports.ts';
-import { ConnectionQuotas, type ConnectionQuotasOptions } from './connection-quotas.ts';
-import {
-  type ConnectionLimits,
-  DEFAULT_QUEUED_REQUEST_BYTES,
-  type NetLimits,
-  UNAUTHENTICATED_REQUEST_BYTES,
-} from './limits.ts';
 import { RequestMemory } from './request-memory.ts';
 import { SocketConnection } from './socket-connection.ts';
 

@@ -4,18 +4,18 @@
  */
 
 import type { Scheduler } from '../../common/async/scheduler.ts';
+import type { Settings } from '../../common/config/settings.ts';
+import type { MetricFamily } from '../../common/metrics/metric-family.ts';
 import type { BoundListener } from '../../common/net/connection.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import type { Executor } from '../../common/platform/workers/executor.ts';
 import type { Sandbox } from '../../common/platform/workers/sandbox.ts';
-import type { Settings } from '../config/settings.ts';
 import { ConfigResource, configResource } from '../metadata/image/image.ts';
 import type { Authorizer } from '../security/authorizer.ts';
 import type { MetadataCredentialsOptions } from '../security/sasl/scram-credentials.ts';
 import type { CertificateExpiry } from './certificate-expiry.ts';
 import { type ConfigFollower, ConfigFollowers } from './config/config-followers.ts';
 import { controllerDiskProblems } from './disk-problems.ts';
-import type { MetricFamily } from './metrics/metric-family.ts';
 import { type NodeOptions, type OpenNode, openNode } from './open-node.ts';
 import type { AuditLog } from './requests/audit-log.ts';
 import { RunningParts } from './running-parts.ts';

@@ -1,4 +1,4 @@
-import { TRANSACTION_STATE_TOPIC } from '../config/system-topics.ts';
+import { TRANSACTION_STATE_TOPIC } from '../../common/config/system-topics.ts';
 import type { PartitionWriter } from '../coordinator/runtime/partition-writer.ts';
 import type { TopicPartition } from '../log/log.ts';
 import type { Partition } from '../replication/partition.ts';

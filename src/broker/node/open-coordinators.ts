@@ -1,5 +1,6 @@
 import { setMaxListeners } from 'node:events';
 import { KafkaError } from '../../../protocol/errors.ts';
+import { TimeHistogram } from '../../common/metrics/time-histogram.ts';
 import { groupNumber, rackAwareTags } from '../config/group-config.ts';
 import { Coordinators, type CoordinatorTopic, KeyType } from '../coordinator/coordinators.ts';
 import { GroupCoordinator } from '../coordinator/group/group-coordinator.ts';
@@ -17,7 +18,6 @@ import type { TransactionalWrites } from '../replication/transactions/transactio
 import { offsetsTopic, shareStateTopic, transactionTopic } from './config/coordinator-topics.ts';
 import { groupCoordinatorConfig, shareCoordinatorConfig, transactionCoordinatorConfig } from './config/settings.ts';
 import { CoordinatorPartitions } from './coordinator-partitions.ts';
-import { TimeHistogram } from './metrics/time-histogram.ts';
 import type { BrokerClient } from './peers/broker-client.ts';
 import type { BrokerPorts } from './ports.ts';
 import type { ProducerIds } from './producer-ids.ts';

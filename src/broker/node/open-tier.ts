@@ -1,6 +1,6 @@
 /** Connects tiered storage with the other parts of the broker. Its code is loaded only if the broker has a store. */
 import { ConfigError } from '../../common/config/config-error.ts';
-import { REMOTE_METADATA_TOPIC } from '../config/system-topics.ts';
+import { REMOTE_METADATA_TOPIC } from '../../common/config/system-topics.ts';
 import { MAX_FAILING_TOPICS, TIER_REPORT, type TierReport } from '../config/tier-report.ts';
 import { hasRemoteStorage } from '../config/tiered-storage.ts';
 import { ConfigResource, configResource, type MetadataDelta } from '../metadata/image/image.ts';

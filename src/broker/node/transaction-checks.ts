@@ -6,11 +6,11 @@ import {
 } from '../../../protocol/schema/24-add-partitions-to-txn.ts';
 import { unlessAborted } from '../../common/async/unless-aborted.ts';
 import { partitionForKey } from '../../common/collections/java-hash.ts';
-import { TRANSACTION_STATE_TOPIC } from '../config/system-topics.ts';
+import { TRANSACTION_STATE_TOPIC } from '../../common/config/system-topics.ts';
+import { TimeHistogram } from '../../common/metrics/time-histogram.ts';
 import type { MetadataImage } from '../metadata/image/image.ts';
 import { TransactionVerifier, type VerificationRequest } from '../replication/transactions/transaction-verifier.ts';
 import { TransactionalWrites } from '../replication/transactions/transactional-writes.ts';
-import { TimeHistogram } from './metrics/time-histogram.ts';
 import type { BrokerClient } from './peers/broker-client.ts';
 import type { BrokerPorts } from './ports.ts';
 

@@ -1,7 +1,8 @@
 /** ACLs by resource type and name: literal, prefixed, and for all names. */
+
+import { type Acl, PatternType, WILDCARD } from '../../../protocol/acls.ts';
 import { OrderedMap } from '../../common/collections/ordered-map.ts';
 import { type AddressRange, isInRange, parseAddressRange } from '../../common/platform/network/address-range.ts';
-import { type Acl, PatternType, WILDCARD } from '../metadata/image/acls.ts';
 
 class TypeIndex {
   readonly literal = new Map<string, Acl[]>();

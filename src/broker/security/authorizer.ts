@@ -6,11 +6,11 @@
  */
 
 import { LRUCache } from 'lru-cache';
+import { type Acl, AclOperation, AclPermission, PatternType, WILDCARD } from '../../../protocol/acls.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { textKey } from '../../common/collections/safe-keys.ts';
-import { type Acl, AclOperation, AclPermission, PatternType, WILDCARD } from '../metadata/image/acls.ts';
+import { type Principal, principalName } from '../../common/security/principal.ts';
 import { AclIndex } from './acl-index.ts';
-import { type Principal, principalName } from './principal.ts';
 
 export interface AuthorizerOptions {
   /**

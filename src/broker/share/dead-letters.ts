@@ -9,8 +9,8 @@ import {
   records,
 } from '../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
+import type { Settings } from '../../common/config/settings.ts';
 import { type Clock, sleep } from '../../common/platform/clock.ts';
-import type { Settings } from '../config/settings.ts';
 import type { ExcerptLimits } from '../log/excerpt.ts';
 import { ConfigResource, type MetadataImage, type TopicImage } from '../metadata/image/image.ts';
 import type { FetchPorts } from '../replication/fetch.ts';

@@ -1,6 +1,6 @@
 /** The share partitions and share sessions of a broker. Kafka's `SharePartitionManager`. */
 import { KafkaError } from '../../../protocol/errors.ts';
-import type { Settings } from '../config/settings.ts';
+import type { Settings } from '../../common/config/settings.ts';
 import { type ShareGroupSettings, shareGroupSettings } from '../config/share-group-config.ts';
 import { SHARE_VERSION } from '../metadata/features.ts';
 import { ConfigResource, type MetadataImage } from '../metadata/image/image.ts';

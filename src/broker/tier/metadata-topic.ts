@@ -9,9 +9,9 @@ import { produceRequest, produceResponse } from '../../../protocol/schema/00-pro
 import { fetchRequest, fetchResponse } from '../../../protocol/schema/01-fetch.ts';
 import { listOffsetsRequest, listOffsetsResponse } from '../../../protocol/schema/02-list-offsets.ts';
 import type { Decoded, Encodable, Message } from '../../../protocol/schema/table.ts';
+import { REMOTE_METADATA_TOPIC } from '../../common/config/system-topics.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
-import { REMOTE_METADATA_TOPIC } from '../config/system-topics.ts';
 import { type MetadataImage, NO_LEADER, type TopicImage } from '../metadata/image/image.ts';
 import {
   decodeRemoteRecord,

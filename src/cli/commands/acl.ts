@@ -1,5 +1,5 @@
 /** `samsa acl`: list, add, remove. */
-import { createAcls, deleteAcls, describeAcls } from '../../admin/acls.ts';
+
 import {
   AclOperation,
   AclPermission,
@@ -7,7 +7,8 @@ import {
   PatternType,
   ResourceType,
   WILDCARD,
-} from '../../broker/metadata/image/acls.ts';
+} from '../../../protocol/acls.ts';
+import { createAcls, deleteAcls, describeAcls } from '../../admin/acls.ts';
 import { byText } from './output.ts';
 import { type Session, UsageError } from './session.ts';
 

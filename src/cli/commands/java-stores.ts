@@ -34,7 +34,7 @@ async function readStore(properties: ReadonlyMap<string, string>, store: string)
     throw new ClientConfigError(`${store}.location=${location} cannot be read: ${String(cause)}`, { cause });
   }
   if (bytes.includes('-----BEGIN')) return undefined;
-  const { readJavaStore } = await import('../../broker/config/security/java-keystore.ts');
+  const { readJavaStore } = await import('../../common/security/java-keystore.ts');
   const password = properties.get(`${store}.password`) ?? null;
   try {
     return readJavaStore(`${store}.location=${location}`, bytes, password, properties.get('ssl.key.password') ?? null);

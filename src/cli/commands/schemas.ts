@@ -1,9 +1,9 @@
 /** Keys and values with schemas. The command line reads the registry's topic itself, so it needs no URL, also with Apache Kafka. */
 
-import { SCHEMAS_TOPIC } from '../../broker/config/system-topics.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import type { ConsumedMessage, Message } from '../../client/messages.ts';
 import { Scheduler } from '../../common/async/scheduler.ts';
+import { SCHEMAS_TOPIC } from '../../common/config/system-topics.ts';
 import { silentLogger } from '../../common/platform/logging/logger.ts';
 import { DefaultSandbox } from '../../common/platform/workers/default-sandbox.ts';
 import type { SchemaRegistry } from '../../services/schema-registry/registry.ts';

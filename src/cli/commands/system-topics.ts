@@ -1,7 +1,7 @@
 import { KafkaError } from '../../../protocol/errors.ts';
-import { SCHEMAS_TOPIC, SystemTopics } from '../../broker/config/system-topics.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { ConfigResourceType, describeConfigs } from '../../client/configs.ts';
+import { SCHEMAS_TOPIC, SystemTopics } from '../../common/config/system-topics.ts';
 
 const SCHEMAS_KEY = 'schema.registry.topic';
 

@@ -5,7 +5,6 @@ import {
   controllerRegistrationResponse,
 } from '../../../protocol/schema/70-controller-registration.ts';
 import type { BrokerConfig } from '../../broker/config/broker-config.ts';
-import { SECURITY_PROTOCOLS } from '../../broker/config/listeners/listeners.ts';
 import { NEW_NODE } from '../../broker/metadata/control/broker-control.ts';
 import { supportedFeatures } from '../../broker/metadata/features.ts';
 import { CONTROLLERS, DESCRIBE_CLUSTER, RETRY_MS } from '../../broker/node/cluster-bootstrap.ts';
@@ -15,6 +14,7 @@ import type { ClientPorts } from '../../client/broker-connection.ts';
 import type { Address } from '../../client/client-config.ts';
 import { throwIfFailed } from '../../client/errors.ts';
 import { ConfigError } from '../../common/config/config-error.ts';
+import { SECURITY_PROTOCOLS } from '../../common/config/listeners.ts';
 import { hostAndPort } from '../../common/net/address.ts';
 import { ConnectionError } from '../../common/net/client-socket.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';

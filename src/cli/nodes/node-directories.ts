@@ -1,12 +1,12 @@
 /** The data of several nodes below one directory: `node1`, `node2` … */
 import { join } from 'node:path';
 import type { BrokerConfig } from '../../broker/config/broker-config.ts';
-import { controllerCount } from '../../broker/config/cluster-size.ts';
 import { refuseForeignContent } from '../../broker/metadata/directories/foreign-content.ts';
 import { type FormatOptions, formatDirectories } from '../../broker/metadata/directories/format.ts';
 import { DirectoryError, readMetaProperties } from '../../broker/metadata/directories/meta-properties.ts';
 import { voterAt } from '../../broker/metadata/directories/write-metadata.ts';
 import { NEW_CLUSTER_VERSION } from '../../broker/metadata/releases.ts';
+import { controllerCount } from '../../common/config/cluster-size.ts';
 import { ConfigError } from '../../common/config/config-error.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import { codeOf } from '../../common/platform/failure.ts';

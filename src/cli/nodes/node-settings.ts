@@ -1,10 +1,10 @@
 /** The settings of each node of `samsa start --brokers N`. Each has its own ports and directories. */
 import { join } from 'node:path';
 import type { BrokerConfig } from '../../broker/config/broker-config.ts';
-import { controllerCount, MAX_NODES } from '../../broker/config/cluster-size.ts';
-import { checkControllerProtocol } from '../../broker/config/listeners/listener-config.ts';
+import { checkControllerProtocol } from '../../broker/config/listener-config.ts';
 import type { ControllerAddress } from '../../broker/config/quorum-config.ts';
 import type { VoterEndpoint } from '../../broker/raft/messages.ts';
+import { controllerCount, MAX_NODES } from '../../common/config/cluster-size.ts';
 import { ConfigError } from '../../common/config/config-error.ts';
 import { hostAndPort } from '../../common/net/address.ts';
 

@@ -1,7 +1,7 @@
 /** Everything that `samsa start --brokers N` does before it starts the processes of the nodes. */
 import type { BrokerConfig } from '../../broker/config/broker-config.ts';
-import { replicationFactor } from '../../broker/config/cluster-size.ts';
 import { type ConfigSources, loadBrokerConfig } from '../../broker/config/load-broker-config.ts';
+import { replicationFactor } from '../../common/config/cluster-size.ts';
 import { hostAndPort } from '../../common/net/address.ts';
 import { findMachine, type MachineOptions, type MachinePorts, machineDefaults } from './machine.ts';
 import { checkNodeDirectories, formatNodes } from './node-directories.ts';

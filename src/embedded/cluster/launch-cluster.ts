@@ -1,6 +1,6 @@
-import { controllerCount, replicationFactor } from '../../broker/config/cluster-size.ts';
 import { refuseUnknownKeys } from '../../broker/config/warnings.ts';
 import { refuseUnknown } from '../../common/collections/refuse-unknown.ts';
+import { controllerCount, replicationFactor } from '../../common/config/cluster-size.ts';
 import { SystemClock } from '../../common/platform/clock.ts';
 import { type Logger, silentLogger } from '../../common/platform/logging/logger.ts';
 import { PacedClock } from '../../common/platform/paced-clock.ts';

@@ -1,6 +1,12 @@
 import type { FastifyRequest } from 'fastify';
-import { clusterForbidden, groupForbidden, topicForbidden } from '../../broker/handlers/access/access.ts';
-import { AclOperation, CLUSTER_NAME, ResourceType } from '../../broker/metadata/image/acls.ts';
+import {
+  AclOperation,
+  CLUSTER_NAME,
+  clusterForbidden,
+  groupForbidden,
+  ResourceType,
+  topicForbidden,
+} from '../../../protocol/acls.ts';
 import type { Broker } from '../../broker/node/broker.ts';
 import { javaAddress } from '../../common/platform/network/ip-address.ts';
 import type { HttpContext } from './context.ts';

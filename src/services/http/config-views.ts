@@ -1,15 +1,15 @@
 /** Configs as `/topics/{name}/configs` and `/cluster/brokers/{id}/configs` show them: what the broker says, and what the catalogue knows. */
 
-import { ACTED_ON, ACTED_ON_OF_TOPICS } from '../../broker/config/acted-on.ts';
-import { sameInOtherUnits } from '../../broker/config/broker-synonyms.ts';
-import type { ConfigKey } from '../../broker/config/catalogue/key.ts';
 import { ConfigSource } from '../../broker/config/describe.ts';
-import { explanationOf } from '../../broker/config/explanations.ts';
-import { findBrokerKey } from '../../broker/config/settings.ts';
-import { findTopicKey, inMilliseconds } from '../../broker/config/topic-config.ts';
-import { unitOf } from '../../broker/config/units.ts';
-import { ruleOf } from '../../broker/config/value-rules.ts';
 import type { DescribedConfig } from '../../client/configs.ts';
+import { ACTED_ON, ACTED_ON_OF_TOPICS } from '../../common/config/acted-on.ts';
+import { sameInOtherUnits } from '../../common/config/broker-synonyms.ts';
+import type { ConfigKey } from '../../common/config/catalogue/key.ts';
+import { explanationOf } from '../../common/config/explanations.ts';
+import { findBrokerKey } from '../../common/config/settings.ts';
+import { findTopicKey, inMilliseconds } from '../../common/config/topic-keys.ts';
+import { unitOf } from '../../common/config/units.ts';
+import { ruleOf } from '../../common/config/value-rules.ts';
 import type { configList } from './open-api/configs.ts';
 import type { FromSchema } from './open-api/from-schema.ts';
 

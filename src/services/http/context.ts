@@ -1,13 +1,13 @@
 import type { FastifyRequest } from 'fastify';
 import type { BrokerConfig } from '../../broker/config/broker-config.ts';
-import type { SystemTopics } from '../../broker/config/system-topics.ts';
-import type { Login } from '../../broker/security/sasl/mechanism.ts';
 import type { LocalClient } from '../../client/local/local-client.ts';
 import type { Scheduler } from '../../common/async/scheduler.ts';
+import type { SystemTopics } from '../../common/config/system-topics.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import type { Executor } from '../../common/platform/workers/executor.ts';
 import type { Sandbox } from '../../common/platform/workers/sandbox.ts';
+import type { Login } from '../../common/security/sasl-mechanism.ts';
 import type { SchemaRegistry } from '../schema-registry/registry.ts';
 import type { Idempotence } from './idempotence.ts';
 import type { OpenCounts } from './observability/http-metrics.ts';

@@ -2,10 +2,10 @@
 import type { FastifyRequest } from 'fastify';
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { RunEvent, RunOptions } from '../../admin/balance.ts';
-import type { Login } from '../../broker/security/sasl/mechanism.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
+import type { Login } from '../../common/security/sasl-mechanism.ts';
 import type { FromSchema } from './open-api/from-schema.ts';
 import type { operation } from './open-api/operations.ts';
 import { problemOf } from './problem.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
+import { AclOperation, AclPermission, PatternType, ResourceType } from '../../../protocol/acls.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
-import { AclOperation, AclPermission, PatternType, ResourceType } from '../../../src/broker/metadata/image/acls.ts';
 import * as api from '../../support/apis.ts';
 import { directoryOf } from '../../support/formatted-directory.ts';
 import { RawClient } from '../../support/raw-client.ts';

@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished } from 'vitest';
+import { AclOperation, AclPermission, PatternType, ResourceType } from '../../../protocol/acls.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import { loadBrokerConfig } from '../../../src/broker/config/load-broker-config.ts';
-import { AclOperation, AclPermission, PatternType, ResourceType } from '../../../src/broker/metadata/image/acls.ts';
 import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
 import { HttpServer } from '../../../src/services/http/server/http-server.ts';
 import * as api from '../../support/apis.ts';

@@ -2,9 +2,9 @@
 import { expect, test } from 'vitest';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
-import { brokerKeys } from '../../../src/broker/config/catalogue/broker.ts';
-import type { ConfigKey } from '../../../src/broker/config/catalogue/key.ts';
-import { topicKeys } from '../../../src/broker/config/catalogue/topic.ts';
+import { brokerKeys } from '../../../src/common/config/catalogue/broker.ts';
+import type { ConfigKey } from '../../../src/common/config/catalogue/key.ts';
+import { topicKeys } from '../../../src/common/config/catalogue/topic.ts';
 import * as api from '../../support/apis.ts';
 import { startTestBroker } from '../../support/test-broker.ts';
 import { NEVER_MS } from '../../support/timeouts.ts';

@@ -1,9 +1,9 @@
 /** Every interface that takes a pattern runs it in the broker's sandbox, with real threads (ADR 0076). */
 import { expect, test } from 'vitest';
+import { AclOperation, ResourceType } from '../../../protocol/acls.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { alterConfigsRequest, alterConfigsResponse } from '../../../protocol/schema/33-alter-configs.ts';
 import { matchTopics } from '../../../src/admin/topic-patterns.ts';
-import { AclOperation, ResourceType } from '../../../src/broker/metadata/image/acls.ts';
 import { ConfigResource } from '../../../src/broker/metadata/image/image.ts';
 import type { Cluster } from '../../../src/client/cluster.ts';
 import { ALICE, allowAlice, ask, startSasl, WITH_ACLS } from '../../services/http/logins.ts';

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { batches } from '../../../protocol/records/batch.ts';
-import type { MetricFamily } from '../../../src/broker/node/metrics/metric-family.ts';
+import type { MetricFamily } from '../../../src/common/metrics/metric-family.ts';
 import * as api from '../../support/apis.ts';
 import { StoppedClock } from '../../support/clocks.ts';
 import type { RawClient } from '../../support/raw-client.ts';

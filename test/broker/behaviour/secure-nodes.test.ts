@@ -13,12 +13,12 @@ import { loadBrokerConfig } from '../../../src/broker/config/load-broker-config.
 import { ConfigResource } from '../../../src/broker/metadata/image/image.ts';
 import { Broker } from '../../../src/broker/node/broker.ts';
 import { ControllerNode } from '../../../src/broker/node/controller-node.ts';
-import { encodePrincipal } from '../../../src/broker/security/principal.ts';
 import { BrokerConnection } from '../../../src/client/broker-connection.ts';
 import { clientConfig } from '../../../src/client/client-config.ts';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
 import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
 import { systemRandom } from '../../../src/common/platform/random.ts';
+import { encodePrincipal } from '../../../src/common/security/principal.ts';
 import * as api from '../../support/apis.ts';
 import { authority, type Issued } from '../../support/certificates.ts';
 import { eventually } from '../../support/eventually.ts';

@@ -1,9 +1,9 @@
 /** Share groups (KIP-932) over the wire: permissions, the feature, and metrics. Expected errors are those of Apache Kafka. */
 import { expect, it } from 'vitest';
+import { AclOperation, AclPermission, PatternType, ResourceType } from '../../../protocol/acls.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import * as schema from '../../../protocol/schema/index.ts';
-import { AclOperation, AclPermission, PatternType, ResourceType } from '../../../src/broker/metadata/image/acls.ts';
 import * as api from '../../support/apis.ts';
 import { startTestBroker } from '../../support/test-broker.ts';
 

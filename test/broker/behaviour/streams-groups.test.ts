@@ -1,11 +1,11 @@
 /** Streams groups (KIP-1071) over the wire. Expected errors and messages are those of Apache Kafka. */
 import { expect, it } from 'vitest';
+import { AclOperation, CLUSTER_NAME, ResourceType } from '../../../protocol/acls.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import {
   shareGroupHeartbeatRequest,
   shareGroupHeartbeatResponse,
 } from '../../../protocol/schema/76-share-group-heartbeat.ts';
-import { AclOperation, CLUSTER_NAME, ResourceType } from '../../../src/broker/metadata/image/acls.ts';
 import { ConfigResource } from '../../../src/broker/metadata/image/image.ts';
 import * as api from '../../support/apis.ts';
 import { eventually } from '../../support/eventually.ts';

@@ -1,13 +1,13 @@
 /** docs/configuration.md, written from the tables that the broker runs on. */
-import { ACTED_ON, ACTED_ON_OF_TOPICS } from '../../../src/broker/config/acted-on.ts';
-import { brokerKeys } from '../../../src/broker/config/catalogue/broker.ts';
-import type { ConfigKey } from '../../../src/broker/config/catalogue/key.ts';
-import { samsaKeys } from '../../../src/broker/config/catalogue/samsa.ts';
-import { topicKeys } from '../../../src/broker/config/catalogue/topic.ts';
-import { topicSynonyms } from '../../../src/broker/config/catalogue/topic-synonyms.ts';
-import { CAPPED_WHILE_UNSET, samsaDefaults } from '../../../src/broker/config/samsa-defaults.ts';
-import { defaultText } from '../../../src/broker/config/settings.ts';
-import { ruleOf } from '../../../src/broker/config/value-rules.ts';
+import { ACTED_ON, ACTED_ON_OF_TOPICS } from '../../../src/common/config/acted-on.ts';
+import { brokerKeys } from '../../../src/common/config/catalogue/broker.ts';
+import type { ConfigKey } from '../../../src/common/config/catalogue/key.ts';
+import { samsaKeys } from '../../../src/common/config/catalogue/samsa.ts';
+import { topicKeys } from '../../../src/common/config/catalogue/topic.ts';
+import { topicSynonyms } from '../../../src/common/config/catalogue/topic-synonyms.ts';
+import { CAPPED_WHILE_UNSET, samsaDefaults } from '../../../src/common/config/samsa-defaults.ts';
+import { defaultText } from '../../../src/common/config/settings.ts';
+import { ruleOf } from '../../../src/common/config/value-rules.ts';
 
 type Row = readonly string[];
 

@@ -2,7 +2,6 @@
 import { readFileSync } from 'node:fs';
 import { gunzipSync } from 'node:zlib';
 import { describe, expect, test } from 'vitest';
-import { CONFIG_TYPE_CODE } from '../../../src/broker/config/catalogue/key.ts';
 import {
   type ConfigEntry,
   ConfigSource,
@@ -14,8 +13,9 @@ import {
 } from '../../../src/broker/config/describe.ts';
 import { validateDynamicConfigs } from '../../../src/broker/config/dynamic-config.ts';
 import { loadBrokerConfig } from '../../../src/broker/config/load-broker-config.ts';
-import { samsaDefaults } from '../../../src/broker/config/samsa-defaults.ts';
 import { validateTopicConfigs } from '../../../src/broker/config/topic-config.ts';
+import { CONFIG_TYPE_CODE } from '../../../src/common/config/catalogue/key.ts';
+import { samsaDefaults } from '../../../src/common/config/samsa-defaults.ts';
 
 interface KafkaEntry {
   readonly name: string;

@@ -1,13 +1,13 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { ACTED_ON, ACTED_ON_OF_TOPICS } from '../../../src/broker/config/acted-on.ts';
 import { STRUCTURED } from '../../../src/broker/config/broker-config.ts';
-import { topicSynonyms } from '../../../src/broker/config/catalogue/topic-synonyms.ts';
 import { groupKeys } from '../../../src/broker/config/group-config.ts';
-import { CAPPED_WHILE_UNSET, samsaDefaults } from '../../../src/broker/config/samsa-defaults.ts';
-import { findBrokerKey } from '../../../src/broker/config/settings.ts';
 import { propertiesFromEnvironment } from '../../../src/broker/config/sources/environment.ts';
+import { ACTED_ON, ACTED_ON_OF_TOPICS } from '../../../src/common/config/acted-on.ts';
+import { topicSynonyms } from '../../../src/common/config/catalogue/topic-synonyms.ts';
+import { CAPPED_WHILE_UNSET, samsaDefaults } from '../../../src/common/config/samsa-defaults.ts';
+import { findBrokerKey } from '../../../src/common/config/settings.ts';
 import { configurationDoc } from './configuration-doc.ts';
 
 test('docs/configuration.md says what the code does (vitest -u writes it anew)', async () => {

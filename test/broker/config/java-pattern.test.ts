@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { JavaPattern } from '../../../src/broker/config/java-pattern.ts';
+import { JavaPattern } from '../../../src/common/patterns/java-pattern.ts';
 
 /** What Java 17 answers. */
 test.each([

@@ -1,10 +1,10 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { tlsIdentity, trustedCertificates } from '../../../src/broker/config/security/keystore.ts';
-import { sslConfig } from '../../../src/broker/config/security/ssl-config.ts';
-import { Settings } from '../../../src/broker/config/settings.ts';
-import { subjectName } from '../../../src/broker/security/distinguished-name.ts';
+import { Settings } from '../../../src/common/config/settings.ts';
+import { subjectName } from '../../../src/common/security/distinguished-name.ts';
+import { tlsIdentity, trustedCertificates } from '../../../src/common/security/keystore.ts';
+import { sslConfig } from '../../../src/common/security/ssl-config.ts';
 
 const golden = (file: string): string => join(import.meta.dirname, '../../golden/keystores', file);
 const ssl = (values: Record<string, string>) => sslConfig(new Settings(new Map(Object.entries(values))), null);

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { Settings } from '../../../src/broker/config/settings.ts';
+import { Settings } from '../../../src/common/config/settings.ts';
 
 function altered(given: Record<string, string>, changes: Record<string, string>): Settings {
   const settings = new Settings(new Map(Object.entries(given)));

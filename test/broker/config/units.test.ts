@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { unitOf, withoutUnit, withUnit } from '../../../src/broker/config/units.ts';
+import { unitOf, withoutUnit, withUnit } from '../../../src/common/config/units.ts';
 
 test.each([
   ['retention.ms', '604800000', '7 days'],

@@ -2,13 +2,13 @@
 import { readFileSync } from 'node:fs';
 import { gunzipSync } from 'node:zlib';
 import { describe, expect, test } from 'vitest';
-import { brokerKeys } from '../../../src/broker/config/catalogue/broker.ts';
-import { clientMetricsKeys } from '../../../src/broker/config/catalogue/client-metrics.ts';
-import { groupResourceKeys } from '../../../src/broker/config/catalogue/group.ts';
-import type { ConfigKey } from '../../../src/broker/config/catalogue/key.ts';
-import { topicKeys } from '../../../src/broker/config/catalogue/topic.ts';
-import { javaDouble, parseValue } from '../../../src/broker/config/value.ts';
+import { brokerKeys } from '../../../src/common/config/catalogue/broker.ts';
+import { clientMetricsKeys } from '../../../src/common/config/catalogue/client-metrics.ts';
+import { groupResourceKeys } from '../../../src/common/config/catalogue/group.ts';
+import type { ConfigKey } from '../../../src/common/config/catalogue/key.ts';
+import { topicKeys } from '../../../src/common/config/catalogue/topic.ts';
 import { InvalidValueError } from '../../../src/common/config/config-error.ts';
+import { javaDouble, parseValue } from '../../../src/common/config/value.ts';
 
 interface Case {
   readonly area: string;

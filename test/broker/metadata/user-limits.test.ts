@@ -1,12 +1,6 @@
 /** What one request may write: Kafka's `MAX_RECORDS_PER_USER_OP`. */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import {
-  type Acl,
-  AclOperation,
-  AclPermission,
-  PatternType,
-  ResourceType,
-} from '../../../src/broker/metadata/image/acls.ts';
+import { type Acl, AclOperation, AclPermission, PatternType, ResourceType } from '../../../protocol/acls.ts';
 import { securityRecords } from '../../../src/broker/metadata/image/security-records.ts';
 import { requestsTo } from '../../support/controller.ts';
 import { TestNode } from './test-node.ts';

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { ConnectionQuotas } from '../../../src/broker/network/connection-quotas.ts';
-import { type ConnectionLimits, defaultNetLimits } from '../../../src/broker/network/limits.ts';
 import type { ListenerConfig } from '../../../src/common/net/connection.ts';
+import { ConnectionQuotas } from '../../../src/common/net/connection-quotas.ts';
+import { type ConnectionLimits, defaultNetLimits } from '../../../src/common/net/limits.ts';
 import { SimulatedClock } from '../../../src/common/platform/clock.ts';
 
 const clients: ListenerConfig = { name: 'CLIENTS', host: null, port: 0, securityProtocol: 'PLAINTEXT' };

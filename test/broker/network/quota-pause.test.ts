@@ -1,7 +1,7 @@
 /** `ResponseTurn.pause`: a client over its quota gets its answer at once, and is then not read for a time. */
 import { expect, test } from 'vitest';
-import type { NetLimits } from '../../../src/broker/network/limits.ts';
 import type { FrameHandler } from '../../../src/common/net/connection.ts';
+import type { NetLimits } from '../../../src/common/net/limits.ts';
 import { SimulatedClock } from '../../../src/common/platform/clock.ts';
 import { framed, HeldRequests, startServer, TestClient, type TestServer } from './support.ts';
 

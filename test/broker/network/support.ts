@@ -1,10 +1,10 @@
 /** A server on a free port and clients that speak in raw frames, for the tests of this folder. */
 import { type AddressInfo, connect, type Socket } from 'node:net';
 import { onTestFinished } from 'vitest';
-import { defaultNetLimits, type NetLimits } from '../../../src/broker/network/limits.ts';
 import { SocketServer } from '../../../src/broker/network/server.ts';
 import { BufferPool } from '../../../src/common/collections/buffer-pool.ts';
 import type { BoundListener, FrameHandler, ListenerConfig } from '../../../src/common/net/connection.ts';
+import { defaultNetLimits, type NetLimits } from '../../../src/common/net/limits.ts';
 import { type Clock, SystemClock } from '../../../src/common/platform/clock.ts';
 import type { Logger } from '../../../src/common/platform/logging/logger.ts';
 import type { Network, Socket as NetworkSocket } from '../../../src/common/platform/network/network.ts';

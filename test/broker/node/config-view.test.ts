@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { KafkaError } from '../../../protocol/errors.ts';
-import { brokerKeys } from '../../../src/broker/config/catalogue/broker.ts';
-import type { ConfigKey } from '../../../src/broker/config/catalogue/key.ts';
 import { loadBrokerConfig } from '../../../src/broker/config/load-broker-config.ts';
 import { ConfigResource, configKey, emptyImage, makeImage } from '../../../src/broker/metadata/image/image.ts';
 import { ConfigView } from '../../../src/broker/node/config/config-view.ts';
+import { brokerKeys } from '../../../src/common/config/catalogue/broker.ts';
+import type { ConfigKey } from '../../../src/common/config/catalogue/key.ts';
 import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
 
 const { config } = loadBrokerConfig({ set: ['node.id=1'] });

@@ -1,12 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import {
-  type Acl,
-  AclOperation,
-  AclPermission,
-  PatternType,
-  ResourceType,
-} from '../../../src/broker/metadata/image/acls.ts';
+import { type Acl, AclOperation, AclPermission, PatternType, ResourceType } from '../../../protocol/acls.ts';
 import { Authorizer } from '../../../src/broker/security/authorizer.ts';
 
 const { READ, WRITE, DESCRIBE, ALL, DESCRIBE_CONFIGS, ALTER_CONFIGS, ALTER } = AclOperation;

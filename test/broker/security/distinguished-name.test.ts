@@ -1,6 +1,6 @@
 /** Names and their DER are what Java 17's `X500Principal` gives: `getEncoded()`, and `getName()` of what it reads from that. */
 import { expect, test } from 'vitest';
-import { distinguishedName } from '../../../src/broker/security/distinguished-name.ts';
+import { distinguishedName } from '../../../src/common/security/distinguished-name.ts';
 
 test.each([
   [

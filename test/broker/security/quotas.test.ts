@@ -1,9 +1,9 @@
 /** Expected times follow from the formulas of KIP-13, KIP-124 and KIP-599. `compat-tests/quotas` compares with Apache Kafka. */
 import { describe, expect, it } from 'vitest';
 import { type ClientQuotas, quotaKey } from '../../../src/broker/metadata/image/client-quotas.ts';
-import { ANONYMOUS } from '../../../src/broker/security/principal.ts';
 import { Quotas } from '../../../src/broker/security/quotas/quotas.ts';
 import { SimulatedClock } from '../../../src/common/platform/clock.ts';
+import { ANONYMOUS } from '../../../src/common/security/principal.ts';
 import { linesLogger } from '../../support/lines-logger.ts';
 
 type Entity = Readonly<Record<string, string | null>>;

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { gunzipSync } from 'node:zlib';
 import { expect, test } from 'vitest';
-import { SslPrincipalMapper } from '../../../src/broker/security/ssl-principal-mapper.ts';
+import { SslPrincipalMapper } from '../../../src/common/security/ssl-principal-mapper.ts';
 
 interface ResponseCounts {
   readonly rules: string;

@@ -1,7 +1,7 @@
 /** `queue()` over sockets: TLS, logins, ACLs, and brokers that are not there. */
 import { once } from 'node:events';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { AclOperation, AclPermission, PatternType, ResourceType } from '../../../src/broker/metadata/image/acls.ts';
+import { AclOperation, AclPermission, PatternType, ResourceType } from '../../../protocol/acls.ts';
 import { type ConnectionOptions, type QueueOptions, queue } from '../../../src/client/queue/index.ts';
 import { type EmbeddedBroker, startBroker } from '../../../src/index.ts';
 import * as api from '../../support/apis.ts';

@@ -1,11 +1,6 @@
 import { expect, test } from 'vitest';
-import {
-  AclOperation,
-  AclPermission,
-  aclKey,
-  PatternType,
-  ResourceType,
-} from '../../../src/broker/metadata/image/acls.ts';
+import { AclOperation, AclPermission, PatternType, ResourceType } from '../../../protocol/acls.ts';
+import { aclKey } from '../../../src/broker/metadata/image/acls.ts';
 import { Authorizer } from '../../../src/broker/security/authorizer.ts';
 import { textKey } from '../../../src/common/collections/safe-keys.ts';
 import { checkPropertyNames } from '../../../src/common/collections/untrusted-json.ts';

@@ -1,6 +1,6 @@
 /** Changing things over HTTP: configs, partitions, messages, users, ACLs and quotas. Clusters are in `cluster.test.ts`. */
 import { describe, expect, test } from 'vitest';
-import { AclOperation, CLUSTER_NAME, ResourceType } from '../../../src/broker/metadata/image/acls.ts';
+import { AclOperation, CLUSTER_NAME, ResourceType } from '../../../protocol/acls.ts';
 import * as api from '../../support/apis.ts';
 import { ALICE, allowAlice, BOB, basic, sharedSasl, WITH_ACLS } from './logins.ts';
 import { sharedHttp, type TestHttp } from './support.ts';

@@ -3,7 +3,7 @@ import { get, type IncomingMessage, request } from 'node:http';
 import { connect } from 'node:net';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { WebSocket } from 'ws';
-import { AclOperation, ResourceType } from '../../../src/broker/metadata/image/acls.ts';
+import { AclOperation, ResourceType } from '../../../protocol/acls.ts';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
 import type { Logger } from '../../../src/common/platform/logging/logger.ts';
 import { PacedClock } from '../../../src/common/platform/paced-clock.ts';

@@ -1,8 +1,8 @@
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import packageJson from '../../../package.json' with { type: 'json' };
-import { AclOperation, CLUSTER_NAME, ResourceType } from '../../../src/broker/metadata/image/acls.ts';
-import { TimeHistogram } from '../../../src/broker/node/metrics/time-histogram.ts';
+import { AclOperation, CLUSTER_NAME, ResourceType } from '../../../protocol/acls.ts';
 import { Traffic } from '../../../src/broker/replication/traffic.ts';
+import { TimeHistogram } from '../../../src/common/metrics/time-histogram.ts';
 import { SimulatedClock } from '../../../src/common/platform/clock.ts';
 import { startBroker } from '../../../src/index.ts';
 import { History } from '../../../src/services/http/observability/history.ts';

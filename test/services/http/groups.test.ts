@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { AclOperation, CLUSTER_NAME, ResourceType } from '../../../src/broker/metadata/image/acls.ts';
+import { AclOperation, CLUSTER_NAME, ResourceType } from '../../../protocol/acls.ts';
 import { commitOffsets } from '../../../src/client/groups/committed-offsets.ts';
 import { watchedClient } from '../../support/watched-client.ts';
 import { ALICE, allowAlice, ask, BOB, sharedSasl, WITH_ACLS } from './logins.ts';

@@ -1,8 +1,8 @@
 /** A broker whose clients have to log in, and HTTP over it. */
 import { expect } from 'vitest';
+import { AclPermission, PatternType } from '../../../protocol/acls.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { saltPassword, scramMechanism } from '../../../protocol/sasl/scram.ts';
-import { AclPermission, PatternType } from '../../../src/broker/metadata/image/acls.ts';
 import * as api from '../../support/apis.ts';
 import { sharedHttp, startHttp, type TestHttp, type TestHttpOptions } from './support.ts';
 

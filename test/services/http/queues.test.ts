@@ -1,11 +1,11 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
+import { AclOperation, ResourceType } from '../../../protocol/acls.ts';
 import {
   shareGroupDescribeRequest,
   shareGroupDescribeResponse,
 } from '../../../protocol/schema/77-share-group-describe.ts';
-import { AclOperation, ResourceType } from '../../../src/broker/metadata/image/acls.ts';
 import { type EmbeddedBroker, startBroker } from '../../../src/index.ts';
 import { cli } from '../../cli/commands/support.ts';
 import { eventually } from '../../support/eventually.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { AclOperation, CLUSTER_NAME, ResourceType } from '../../../src/broker/metadata/image/acls.ts';
+import { AclOperation, CLUSTER_NAME, ResourceType } from '../../../protocol/acls.ts';
 import * as api from '../../support/apis.ts';
 import { NEVER_MS } from '../../support/timeouts.ts';
 import { ALICE, allowAlice, ask, BOB, sharedSasl, WITH_ACLS } from './logins.ts';

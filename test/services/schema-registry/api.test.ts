@@ -1,6 +1,6 @@
 /** Expected answers are those of https://docs.confluent.io/platform/current/schema-registry/develop/api.html. */
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { AclOperation, ResourceType } from '../../../src/broker/metadata/image/acls.ts';
+import { AclOperation, ResourceType } from '../../../protocol/acls.ts';
 import { startBroker } from '../../../src/index.ts';
 import { ALICE, allowAlice, BOB, startSasl, WITH_ACLS } from '../http/logins.ts';
 import { avro, jsonSchema, optional, proto, registryAt, sharedRegistry } from './support.ts';

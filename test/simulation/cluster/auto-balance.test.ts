@@ -2,9 +2,9 @@
 
 import { expect, test } from 'vitest';
 import { balanceCluster, type RunEvent } from '../../../src/admin/balance.ts';
-import { stopMoves } from '../../../src/admin/moves.ts';
 import { removeNode } from '../../../src/admin/nodes/removal.ts';
 import { planReplacement, replaceNode } from '../../../src/admin/nodes/replacement.ts';
+import { stopMoves } from '../../../src/admin/reassignments.ts';
 import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
 import { reassign } from '../../support/reassign.ts';
 import { forSeeds, overSeeds } from '../seeds.ts';

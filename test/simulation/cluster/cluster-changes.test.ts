@@ -1,14 +1,14 @@
 /** Changes of topics, features and nodes that meet trouble. */
 import { expect, test } from 'vitest';
+import { AclOperation, AclPermission, PatternType, ResourceType } from '../../../protocol/acls.ts';
 import type { RunEvent } from '../../../src/admin/balance.ts';
-import { carryOut } from '../../../src/admin/moves.ts';
 import { changeFeatures } from '../../../src/admin/nodes/features.ts';
 import { planNodeRemoval, removeNode } from '../../../src/admin/nodes/removal.ts';
 import { planReplacement, replaceNode } from '../../../src/admin/nodes/replacement.ts';
 import { electLeaders } from '../../../src/admin/partitions.ts';
+import { carryOut } from '../../../src/admin/reassignments.ts';
 import { alterReassignments } from '../../../src/admin/replicas.ts';
 import { changeTopics, planTopicChanges } from '../../../src/admin/topic-changes.ts';
-import { AclOperation, AclPermission, PatternType, ResourceType } from '../../../src/broker/metadata/image/acls.ts';
 import { ConfigResourceType } from '../../../src/client/configs.ts';
 import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
 import * as api from '../../support/apis.ts';

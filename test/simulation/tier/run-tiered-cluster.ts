@@ -1,9 +1,9 @@
 /** The history of a cluster whose topics are tiered. Segments are tiny and leave the disks at once, and the store fails, too. */
 import { batches, records } from '../../../protocol/records/batch.ts';
-import { REMOTE_METADATA_TOPIC } from '../../../src/broker/config/system-topics.ts';
 import { decodeRemoteRecord, type SegmentState } from '../../../src/broker/tier/metadata/records.ts';
 import { RemoteLog } from '../../../src/broker/tier/partitions/remote-log.ts';
 import type { StoreFaults } from '../../../src/broker/tier/stores/simulated-store.ts';
+import { REMOTE_METADATA_TOPIC } from '../../../src/common/config/system-topics.ts';
 import { Violation } from '../../broker/raft/simulation/safety.ts';
 import { type BrokerCluster, imageOf, type Node } from '../broker-cluster.ts';
 import { bytesOf } from '../cluster/replica-watch.ts';

@@ -5,11 +5,11 @@ import { allBatches, records } from '../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import type { Encodable } from '../../../protocol/schema/table.ts';
 import type { Log } from '../../../src/broker/log/log.ts';
-import type { MetricFamily } from '../../../src/broker/node/metrics/metric-family.ts';
 import type { Cluster } from '../../../src/client/cluster.ts';
 import { alterConfigs, ConfigOperation, ConfigResourceType } from '../../../src/client/configs.ts';
 import { throwIfFailed } from '../../../src/client/errors.ts';
 import { EARLIEST, LATEST } from '../../../src/client/offsets.ts';
+import type { MetricFamily } from '../../../src/common/metrics/metric-family.ts';
 import * as api from '../../support/apis.ts';
 import { BrokerCluster, imageOf, type Node } from '../broker-cluster.ts';
 

@@ -1,6 +1,6 @@
 /** The configuration of the authorizer: `authorizer.class.name`, and the keys of Kafka's `StandardAuthorizer`. */
 import { ConfigError } from '../../../common/config/config-error.ts';
-import type { Settings } from '../settings.ts';
+import type { Settings } from '../../../common/config/settings.ts';
 
 export const STANDARD_AUTHORIZER = 'org.apache.kafka.metadata.authorizer.StandardAuthorizer';
 

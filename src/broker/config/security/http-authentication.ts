@@ -4,12 +4,13 @@
  */
 import { scramMechanisms } from '../../../../protocol/sasl/scram.ts';
 import { ConfigError } from '../../../common/config/config-error.ts';
-import { controllerListenerNames } from '../listeners/listener-config.ts';
-import { listenerPrefix } from '../listeners/listener-values.ts';
-import type { Endpoint, ListenerConfig } from '../listeners/listeners.ts';
-import type { Settings } from '../settings.ts';
+import { listenerPrefix } from '../../../common/config/listener-values.ts';
+import type { Endpoint } from '../../../common/config/listeners.ts';
+import type { Settings } from '../../../common/config/settings.ts';
+import { sslConfig } from '../../../common/security/ssl-config.ts';
+import type { ListenerConfig } from '../listener-config.ts';
+import { controllerListenerNames } from '../listener-config.ts';
 import { type SaslConfig, saslConfig } from './sasl-config.ts';
-import { sslConfig } from './ssl-config.ts';
 
 const NAME = 'http';
 /** The prefix for HTTP's certificate. It has no users. */

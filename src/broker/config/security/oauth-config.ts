@@ -1,9 +1,9 @@
 /** How a listener checks OAUTHBEARER tokens (KIP-255, KIP-768). Keys for the listener and mechanism win over the general ones. */
 
+import type { ActedOnKey } from '../../../common/config/acted-on.ts';
 import { ConfigError } from '../../../common/config/config-error.ts';
-import type { ActedOnKey } from '../acted-on.ts';
-import { prefixedValue } from '../listeners/listener-values.ts';
-import type { Settings } from '../settings.ts';
+import { prefixedValue } from '../../../common/config/listener-values.ts';
+import type { Settings } from '../../../common/config/settings.ts';
 
 interface Claims {
   /** The claim that names the user. */

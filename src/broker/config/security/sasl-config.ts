@@ -6,9 +6,9 @@
 import { type ScramMechanismName, scramMechanisms } from '../../../../protocol/sasl/scram.ts';
 import { ConfigError } from '../../../common/config/config-error.ts';
 import { JaasError, parseJaas } from '../../../common/config/jaas.ts';
-import { listenerPrefix, prefixedValue } from '../listeners/listener-values.ts';
-import type { Settings } from '../settings.ts';
-import { splitList } from '../value.ts';
+import { listenerPrefix, prefixedValue } from '../../../common/config/listener-values.ts';
+import type { Settings } from '../../../common/config/settings.ts';
+import { splitList } from '../../../common/config/value.ts';
 import { OAUTH_MODULE, type OAuthConfig, oauthConfig, SIGNED_TOKEN_HANDLERS } from './oauth-config.ts';
 
 export type SaslMechanismName = 'PLAIN' | ScramMechanismName | 'OAUTHBEARER';

@@ -1,8 +1,8 @@
 /** `./data` was the default log directory before `./samsa-data`. Many projects have a folder of that name (ADR 0068). */
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { defaultText } from '../../../common/config/settings.ts';
 import { DISK_SESSION } from '../../log/directories/disk-session.ts';
-import { defaultText } from '../settings.ts';
 
 const EARLIER = './data';
 

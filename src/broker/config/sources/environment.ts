@@ -4,7 +4,7 @@
  */
 import { ConfigError } from '../../../common/config/config-error.ts';
 import { unescapeText } from '../../../common/config/properties.ts';
-import { findBrokerKey } from '../settings.ts';
+import { findBrokerKey } from '../../../common/config/settings.ts';
 
 /** Variables for the images' scripts and the JVM. They are ignored. */
 const OF_SCRIPTS: ReadonlySet<string> = new Set([

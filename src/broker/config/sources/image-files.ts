@@ -9,13 +9,13 @@ import { fileURLToPath } from 'node:url';
 import { scramMechanisms } from '../../../../protocol/sasl/scram.ts';
 import { ConfigError } from '../../../common/config/config-error.ts';
 import { JaasError, parseJaasFile } from '../../../common/config/jaas.ts';
+import { listenerPrefix } from '../../../common/config/listener-values.ts';
+import { parseEndpoints, parseProtocolMap } from '../../../common/config/listeners.ts';
+import { defaultText } from '../../../common/config/settings.ts';
+import { splitList } from '../../../common/config/value.ts';
 import { whyUnreadable } from '../../../common/platform/files/disk-advice.ts';
-import { listenerPrefix } from '../listeners/listener-values.ts';
-import { parseEndpoints, parseProtocolMap } from '../listeners/listeners.ts';
 import { OAUTH_MODULE } from '../security/oauth-config.ts';
 import { PLAIN_MODULE, SCRAM_MODULE } from '../security/sasl-config.ts';
-import { defaultText } from '../settings.ts';
-import { splitList } from '../value.ts';
 
 /** Where Compose files mount these files. A variable may also contain an absolute path. */
 const SECRETS = '/etc/kafka/secrets';

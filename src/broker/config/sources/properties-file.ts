@@ -7,7 +7,7 @@ import { existsSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { ConfigError } from '../../../common/config/config-error.ts';
 import { parseProperties } from '../../../common/config/properties.ts';
-import { splitList } from '../value.ts';
+import { splitList } from '../../../common/config/value.ts';
 
 export interface PropertiesFile {
   readonly entries: ReadonlyMap<string, string>;

@@ -7,10 +7,10 @@
 import { type ErrorName, KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
 import type { Scheduler } from '../../../common/async/scheduler.ts';
 import { partitionForKey } from '../../../common/collections/java-hash.ts';
+import { GROUP_METADATA_TOPIC } from '../../../common/config/system-topics.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import type { Random } from '../../../common/platform/random.ts';
-import { GROUP_METADATA_TOPIC } from '../../config/system-topics.ts';
 import { METADATA_VERSION } from '../../metadata/features.ts';
 import type { Change, MetadataImage, TopicImage } from '../../metadata/image/image.ts';
 import { NEW_CLUSTER_VERSION } from '../../metadata/releases.ts';

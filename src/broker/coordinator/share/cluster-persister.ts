@@ -4,8 +4,8 @@
  */
 import { type ErrorName, KafkaError } from '../../../../protocol/errors.ts';
 import { partitionForKey } from '../../../common/collections/java-hash.ts';
+import { SHARE_GROUP_STATE_TOPIC } from '../../../common/config/system-topics.ts';
 import type { Clock, Timer } from '../../../common/platform/clock.ts';
-import { SHARE_GROUP_STATE_TOPIC } from '../../config/system-topics.ts';
 import type { MetadataImage } from '../../metadata/image/image.ts';
 import { coordinatorKey } from './coordinator-key.ts';
 import type { Persister, ReadState, SharePartitionKey, StateSummary, StateWrite } from './persister.ts';

@@ -6,9 +6,9 @@
 import { type ErrorName, KafkaError } from '../../../../protocol/errors.ts';
 import type { Scheduler } from '../../../common/async/scheduler.ts';
 import { partitionForKey } from '../../../common/collections/java-hash.ts';
+import { TRANSACTION_STATE_TOPIC } from '../../../common/config/system-topics.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
-import { TRANSACTION_STATE_TOPIC } from '../../config/system-topics.ts';
 import type { MetadataImage } from '../../metadata/image/image.ts';
 import type { Coordinator } from '../coordinators.ts';
 import { CoordinatorRuntime } from '../runtime/coordinator-runtime.ts';

@@ -1,9 +1,16 @@
 /** Access checks for handlers. Without an authorizer everything is allowed, at the cost of one comparison. */
+import {
+  AclOperation,
+  CLUSTER_NAME,
+  clusterForbidden,
+  groupForbidden,
+  ResourceType,
+  topicForbidden,
+} from '../../../../protocol/acls.ts';
 import { KafkaError } from '../../../../protocol/errors.ts';
-import { AclOperation, CLUSTER_NAME, ResourceType } from '../../metadata/image/acls.ts';
+import { ANONYMOUS, principalName } from '../../../common/security/principal.ts';
 import { ConfigResource } from '../../metadata/image/image.ts';
 import type { Authorizer } from '../../security/authorizer.ts';
-import { ANONYMOUS, principalName } from '../../security/principal.ts';
 import type { ControllerContext } from '../context.ts';
 import type { RequestContext } from '../request-context.ts';
 
@@ -121,18 +128,6 @@ export function checkTransactionalIdAccess(
   if (isAllowed(broker, context, operation, ResourceType.TRANSACTIONAL_ID, transactionalId)) return;
   const message = `not authorized to access transactional id ${transactionalId}`;
   throw new KafkaError('TRANSACTIONAL_ID_AUTHORIZATION_FAILED', message);
-}
-
-export function topicForbidden(topic: string): KafkaError {
-  return new KafkaError('TOPIC_AUTHORIZATION_FAILED', `not authorized to access topic ${topic}`);
-}
-
-export function groupForbidden(group: string): KafkaError {
-  return new KafkaError('GROUP_AUTHORIZATION_FAILED', `not authorized to access group ${group}`);
-}
-
-export function clusterForbidden(): KafkaError {
-  return new KafkaError('CLUSTER_AUTHORIZATION_FAILED', 'Cluster authorization failed.');
 }
 
 /** Throws TOPIC_AUTHORIZATION_FAILED. */

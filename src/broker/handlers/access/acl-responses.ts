@@ -1,6 +1,8 @@
 /** Common parts of the three ACL APIs: conversion of ACLs, and the error without an authorizer. */
+
+import type { Acl } from '../../../../protocol/acls.ts';
 import { KafkaError } from '../../../../protocol/errors.ts';
-import type { Acl, AclFilter } from '../../metadata/image/acls.ts';
+import type { AclFilter } from '../../metadata/image/acls.ts';
 
 interface WireFilter {
   readonly resourceTypeFilter: number;

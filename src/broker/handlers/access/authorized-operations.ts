@@ -1,7 +1,7 @@
 /**
  * KIP-430: the operations that the client may perform on a resource, as a bit field of Kafka's `AclOperation` codes.
  */
-import { AclOperation, CLUSTER_NAME, ResourceType } from '../../metadata/image/acls.ts';
+import { AclOperation, CLUSTER_NAME, ResourceType } from '../../../../protocol/acls.ts';
 import type { BrokerContext } from '../context.ts';
 import type { RequestContext } from '../request-context.ts';
 import { isAllowed } from './access.ts';

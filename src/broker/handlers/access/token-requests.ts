@@ -1,6 +1,6 @@
 /** Common parts of the delegation token APIs: who may use them, and the conversion of principals. */
 import { KafkaError } from '../../../../protocol/errors.ts';
-import { ANONYMOUS, type Principal, principalName, splitPrincipal } from '../../security/principal.ts';
+import { ANONYMOUS, type Principal, principalName, splitPrincipal } from '../../../common/security/principal.ts';
 import type { RequestContext } from '../request-context.ts';
 
 /**

@@ -1,6 +1,6 @@
+import { type PatternMatcher, patternMatcher } from '../../../common/patterns/pattern-matcher.ts';
+import type { PatternSyntax } from '../../../common/patterns/pattern-tasks.ts';
 import type { Sandbox } from '../../../common/platform/workers/sandbox.ts';
-import { type PatternMatcher, patternMatcher } from '../../config/pattern-matcher.ts';
-import type { PatternSyntax } from '../../config/pattern-tasks.ts';
 import { poolClientOf, type RequestContext } from '../request-context.ts';
 
 /** Matches patterns on behalf of the request's client. */

@@ -3,15 +3,15 @@
  * (`ConfigAdminManager.preprocess`), and the answers in order of the request.
  */
 
+import { AclOperation, clusterForbidden } from '../../../../protocol/acls.ts';
 import { ErrorCode, errorName, KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
+import { findBrokerKey } from '../../../common/config/settings.ts';
+import type { PatternMatcher } from '../../../common/patterns/pattern-matcher.ts';
 import { validateMatchPatterns } from '../../config/client-metrics-config.ts';
-import type { PatternMatcher } from '../../config/pattern-matcher.ts';
-import { findBrokerKey } from '../../config/settings.ts';
 import type { Decision } from '../../metadata/control/decision.ts';
 import { AlterConfigOp, type AlteredConfigs } from '../../metadata/controller-requests.ts';
-import { AclOperation } from '../../metadata/image/acls.ts';
 import { ConfigResource } from '../../metadata/image/image.ts';
-import { checkConfigAccess, clusterForbidden, mayDoToCluster } from '../access/access.ts';
+import { checkConfigAccess, mayDoToCluster } from '../access/access.ts';
 import type { BrokerContext } from '../context.ts';
 import type { RequestContext } from '../request-context.ts';
 import { matcherFor } from './client-patterns.ts';

@@ -1,6 +1,7 @@
 /** What the descriptions of consumer, share and streams groups have in common. */
+
+import { AclOperation } from '../../../../protocol/acls.ts';
 import { ErrorCode, toKafkaError } from '../../../../protocol/errors.ts';
-import { AclOperation } from '../../metadata/image/acls.ts';
 import { mayDoToGroup, mayDoToTopic } from '../access/access.ts';
 import { groupOperations } from '../access/authorized-operations.ts';
 import type { BrokerContext } from '../context.ts';

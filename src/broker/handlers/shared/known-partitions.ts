@@ -1,5 +1,5 @@
+import { AclOperation } from '../../../../protocol/acls.ts';
 import { ErrorCode, type ErrorName } from '../../../../protocol/errors.ts';
-import { AclOperation } from '../../metadata/image/acls.ts';
 import { mayDoToTopic } from '../access/access.ts';
 import type { BrokerContext } from '../context.ts';
 import type { RequestContext } from '../request-context.ts';

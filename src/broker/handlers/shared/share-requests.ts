@@ -1,7 +1,8 @@
 /** What ShareFetch and ShareAcknowledge have in common. */
+
+import { AclOperation } from '../../../../protocol/acls.ts';
 import { KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
 import { SHARE_VERSION } from '../../metadata/features.ts';
-import { AclOperation } from '../../metadata/image/acls.ts';
 import type { Partition } from '../../replication/partition.ts';
 import { type AcknowledgementBatch, parseAcknowledgements } from '../../share/acknowledgements.ts';
 import { partitionKey, type ShareMember, type TopicIdPartition } from '../../share/share-sessions.ts';

@@ -1,10 +1,11 @@
 /** Produce requests with records of transactions (KIP-98, KIP-890). */
+
+import { AclOperation } from '../../../../protocol/acls.ts';
 import { type ErrorName, KafkaError } from '../../../../protocol/errors.ts';
 import { BATCH_HEADER_BYTES, BatchView } from '../../../../protocol/records/batch.ts';
 import { ATTRIBUTES, MAGIC, TRANSACTIONAL_FLAG } from '../../../../protocol/records/layout.ts';
 import type { produceRequest } from '../../../../protocol/schema/00-produce.ts';
 import type { Decoded } from '../../../../protocol/schema/table.ts';
-import { AclOperation } from '../../metadata/image/acls.ts';
 import type { TransactionalWrite } from '../../replication/transactions/transactional-writes.ts';
 import { checkTransactionalIdAccess } from '../access/access.ts';
 import type { BrokerContext } from '../context.ts';

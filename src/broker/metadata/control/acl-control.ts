@@ -1,20 +1,19 @@
 /** CreateAcls and DeleteAcls, with the checks of Kafka's `AclApis` and `AclControlManager`. */
+
+import {
+  type Acl,
+  AclOperation,
+  AclPermission,
+  CLUSTER_NAME,
+  PatternType,
+  ResourceType,
+} from '../../../../protocol/acls.ts';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { textKey } from '../../../common/collections/safe-keys.ts';
 import { parseAddressRange } from '../../../common/platform/network/address-range.ts';
 import { type Random, randomUuid } from '../../../common/platform/random.ts';
 import { MetadataVersion } from '../features.ts';
-import {
-  type Acl,
-  type AclFilter,
-  AclOperation,
-  AclPermission,
-  aclKey,
-  CLUSTER_NAME,
-  matchesAcl,
-  PatternType,
-  ResourceType,
-} from '../image/acls.ts';
+import { type AclFilter, aclKey, matchesAcl } from '../image/acls.ts';
 import type { MetadataImage } from '../image/image.ts';
 import type { MetadataRecord } from '../image/records.ts';
 import { securityRecords } from '../image/security-records.ts';

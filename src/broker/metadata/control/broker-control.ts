@@ -5,7 +5,7 @@
 
 import { sameClusterId } from '../../../../protocol/cluster-id.ts';
 import { KafkaError } from '../../../../protocol/errors.ts';
-import { MAX_NODES } from '../../config/cluster-size.ts';
+import { MAX_NODES } from '../../../common/config/cluster-size.ts';
 import type { ControllerConfig } from '../controller-config.ts';
 import type {
   BrokerRegistrationRequest,

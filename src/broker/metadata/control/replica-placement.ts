@@ -3,8 +3,8 @@
  * and fenced brokers come last and never lead. The order is that of Kafka's striped placement.
  */
 import { KafkaError } from '../../../../protocol/errors.ts';
+import { replicationFactor } from '../../../common/config/cluster-size.ts';
 import type { Random } from '../../../common/platform/random.ts';
-import { replicationFactor } from '../../config/cluster-size.ts';
 import { type BrokerRegistration, hasOpenDirectory } from '../image/image.ts';
 
 /** Throws INVALID_REPLICATION_FACTOR if there are too few brokers. */

@@ -3,7 +3,7 @@
  * running broker.
  */
 
-import { survivesReset } from '../../config/system-topics.ts';
+import { survivesReset } from '../../../common/config/system-topics.ts';
 import type { ControllerConfig } from '../controller-config.ts';
 import { quotaEntityParts } from '../image/client-quotas.ts';
 import { ConfigResource, configResource, type MetadataImage } from '../image/image.ts';

@@ -2,8 +2,8 @@
 
 import { KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
 import { ZERO_UUID } from '../../../../protocol/wire/uuid-text.ts';
+import { REMOTE_METADATA_TOPIC } from '../../../common/config/system-topics.ts';
 import { type Random, randomUuid } from '../../../common/platform/random.ts';
-import { REMOTE_METADATA_TOPIC } from '../../config/system-topics.ts';
 import { REMOTE_STORAGE_ENABLE } from '../../config/tiered-storage.ts';
 import type { ControllerConfig } from '../controller-config.ts';
 import type {

@@ -2,7 +2,7 @@
  * Decides which controllers vote, so that the quorum survives the loss of a machine wherever that is possible
  * (`samsa.auto.voters`, ADR 0061).
  */
-import { controllerCount, MAX_CONTROLLERS } from '../../config/cluster-size.ts';
+import { controllerCount, MAX_CONTROLLERS } from '../../../common/config/cluster-size.ts';
 import type { ReplicaKey } from '../../raft/replica-key.ts';
 
 /** A controller's replica of the metadata log. A node that has lost its disk has two. */

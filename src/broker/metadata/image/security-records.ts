@@ -1,6 +1,7 @@
 /** ACLs and delegation tokens of an image, decoded from its stored records and cached. */
+
+import type { Acl } from '../../../../protocol/acls.ts';
 import type { Decoded } from '../../../../protocol/schema/table.ts';
-import type { Acl } from './acls.ts';
 import type { MetadataImage } from './image.ts';
 import type { metadataRecords } from './records.ts';
 

@@ -7,13 +7,13 @@ import { type Layout, type Move, REASONS } from '../../../admin/balancer/layout.
 import { planBalance, planRemoval } from '../../../admin/balancer/plan.ts';
 import { count, type Finding } from '../../../admin/health/finding.ts';
 import { planned, readLayout, sampleLayout } from '../../../admin/layout.ts';
-import { removeMoveThrottles } from '../../../admin/move-throttle.ts';
-import { cancelMoves, cancelOwn, carryOut, pause } from '../../../admin/moves.ts';
+import { removeMoveThrottles } from '../../../admin/reassignment-throttles.ts';
+import { cancelMoves, cancelOwn, carryOut, pause } from '../../../admin/reassignments.ts';
 import { clientConfig } from '../../../client/client-config.ts';
 import { Cluster } from '../../../client/cluster.ts';
 import { partitionName } from '../../../client/offsets.ts';
+import { AUTO_BALANCE_REPORT } from '../../../common/config/balance-keys.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
-import { AUTO_BALANCE_REPORT } from '../../config/balance-keys.ts';
 import { ongoingReassignments } from '../../metadata/control/reassignment-control.ts';
 import type { MetadataImage } from '../../metadata/image/image.ts';
 import type { MetadataNode } from '../../metadata/metadata-node.ts';

@@ -1,5 +1,5 @@
 /** When brokers and partitions have last changed. Each broker keeps this, so that it can take over the balancing at any time. */
-import { RATES } from '../../../admin/move-throttle.ts';
+import { RATES } from '../../../admin/reassignment-throttles.ts';
 import { partitionName } from '../../../client/offsets.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 import { isReassigning } from '../../metadata/control/reassignment.ts';

@@ -1,5 +1,5 @@
 /** Loads automatic balancing when it is turned on. Other brokers do not pay for it. */
-import { AUTO_BALANCE_REPORT } from '../../config/balance-keys.ts';
+import { AUTO_BALANCE_REPORT } from '../../../common/config/balance-keys.ts';
 import type { MetadataNode } from '../../metadata/metadata-node.ts';
 import type { ConfigFollowers } from '../config/config-followers.ts';
 import type { BrokerPorts } from '../ports.ts';

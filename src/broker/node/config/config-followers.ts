@@ -1,4 +1,4 @@
-import type { Settings } from '../../config/settings.ts';
+import type { Settings } from '../../../common/config/settings.ts';
 
 /** A part of the broker that depends on configs that can change. */
 export interface ConfigFollower {

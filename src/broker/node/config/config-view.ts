@@ -1,5 +1,7 @@
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { ConfigError } from '../../../common/config/config-error.ts';
+import { findBrokerKey, type Settings } from '../../../common/config/settings.ts';
+import { findTopicKey } from '../../../common/config/topic-keys.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import type { LoggerLevels } from '../../../common/platform/logging/logger-levels.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
@@ -19,11 +21,9 @@ import {
 } from '../../config/describe.ts';
 import { validateBrokerConfigs } from '../../config/dynamic-config.ts';
 import { validateGroupConfigs } from '../../config/group-config.ts';
-import { findBrokerKey, type Settings } from '../../config/settings.ts';
 import { REMOTE_STORAGE_ENABLE, staysLocal } from '../../config/tiered-storage.ts';
 import {
   brokerDefault,
-  findTopicKey,
   logConfigFor,
   newTopicOverrides,
   storedTopicDefault,

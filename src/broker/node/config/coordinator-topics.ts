@@ -1,13 +1,13 @@
 /** The internal topics of the coordinators and of tiered storage, as the broker's configuration wants them. */
 
 import { ConfigError } from '../../../common/config/config-error.ts';
-import type { BrokerConfig } from '../../config/broker-config.ts';
 import {
   GROUP_METADATA_TOPIC,
   REMOTE_METADATA_TOPIC,
   SHARE_GROUP_STATE_TOPIC,
   TRANSACTION_STATE_TOPIC,
-} from '../../config/system-topics.ts';
+} from '../../../common/config/system-topics.ts';
+import type { BrokerConfig } from '../../config/broker-config.ts';
 import { allowsTieredTopics } from '../../config/tiered-storage.ts';
 import type { CoordinatorTopic } from '../../coordinator/coordinators.ts';
 import type { GrowingTopic } from '../../metadata/controller-config.ts';

@@ -2,21 +2,18 @@
  * Certificates, truststores and principal mapping of the TLS listeners. Loads them at the start and after each config
  * change. Loaded only for TLS listeners.
  */
+
 import { X509Certificate } from 'node:crypto';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { ConfigError } from '../../../common/config/config-error.ts';
+import type { Settings } from '../../../common/config/settings.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
-import { oldCertificates } from '../../../common/platform/network/certificate-rules.ts';
 import type { ListenerTls } from '../../../common/platform/network/tls-front.ts';
-import { checkTls } from '../../../common/platform/network/tls-front.ts';
+import { subjectName } from '../../../common/security/distinguished-name.ts';
+import { listenerTls, principalMapper, warnOfOldCertificates } from '../../../common/security/server-tls.ts';
+import { sslConfig } from '../../../common/security/ssl-config.ts';
+import type { SslPrincipalMapper } from '../../../common/security/ssl-principal-mapper.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
-import { listenerPrefix } from '../../config/listeners/listener-values.ts';
-import { negotiated } from '../../config/security/client-tls.ts';
-import { PEM_CERTIFICATE, tlsIdentity, trustedCertificates } from '../../config/security/keystore.ts';
-import { type SslConfig, sslConfig } from '../../config/security/ssl-config.ts';
-import type { Settings } from '../../config/settings.ts';
-import { subjectName } from '../../security/distinguished-name.ts';
-import { SslPrincipalMapper } from '../../security/ssl-principal-mapper.ts';
 import type { CertificateExpiry } from '../certificate-expiry.ts';
 
 interface Listener {
@@ -131,51 +128,4 @@ async function changed({ name, isSasl, current }: Listener, settings: Settings):
 
 function alternativeNames({ subjectAltName }: X509Certificate): string[] {
   return subjectAltName === undefined ? [] : subjectAltName.split(', ');
-}
-
-/** Rejects with `ConfigError`. */
-export async function listenerTls(name: string, ssl: SslConfig): Promise<ListenerTls> {
-  const ca = await trustedCertificates(ssl);
-  const prefix = listenerPrefix(name);
-  if (ca === null && ssl.clientAuth !== 'none') {
-    throw new ConfigError(
-      `The listener ${name} asks for client certificates (ssl.client.auth=${ssl.clientAuth}) but has no truststore, so a certificate of any ` +
-        `public CA would authenticate. Set ${prefix}ssl.truststore.location to your CA, or ${prefix}ssl.client.auth=none.`,
-    );
-  }
-  const tls: ListenerTls = {
-    ...(await tlsIdentity(ssl)),
-    ...(ca === null ? {} : { ca: [...ca] }),
-    ...negotiated(ssl),
-    clientAuth: ssl.clientAuth,
-  };
-  try {
-    checkTls(tls);
-  } catch (cause) {
-    throw new ConfigError(`${ssl.prefix}ssl.…: TLS cannot be set up with these: ${String(cause)}.`, { cause });
-  }
-  return tls;
-}
-
-/** Names certificates that Java clients accept and many others refuse. */
-export function warnOfOldCertificates(logger: Logger, listener: string, { cert, ca = [] }: ListenerTls): void {
-  const old = oldCertificates([...(cert.match(PEM_CERTIFICATE) ?? []), ...ca]);
-  if (old.length === 0) return;
-  logger.warn(
-    { listener },
-    `old certificates on ${listener}: ${old.join('; ')}. Java clients accept this. Others refuse it (librdkafka, Python, ` +
-      'Node, browsers): issue new ones with SHA-256 and RSA keys of 2048 bits',
-  );
-}
-
-/** Throws `ConfigError`. */
-export function principalMapper({ principalMappingRules, prefix }: SslConfig): SslPrincipalMapper {
-  try {
-    return new SslPrincipalMapper(principalMappingRules);
-  } catch (cause) {
-    throw new ConfigError(
-      `${prefix}ssl.principal.mapping.rules=${principalMappingRules} cannot be read: ${String(cause)}.`,
-      { cause },
-    );
-  }
 }

@@ -1,9 +1,9 @@
 /** Creates what the listeners need beside sockets, and determines their advertised addresses. */
 
+import { SECURITY_PROTOCOLS } from '../../../common/config/listeners.ts';
 import type { BoundListener } from '../../../common/net/connection.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
-import { SECURITY_PROTOCOLS } from '../../config/listeners/listeners.ts';
 import type { Endpoint } from '../../metadata/image/image.ts';
 import type { CertificateExpiry } from '../certificate-expiry.ts';
 import type { SaslListener, SaslListenersOptions } from '../requests/sasl-listener.ts';

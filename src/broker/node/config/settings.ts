@@ -1,20 +1,20 @@
 /** Converts the configuration to the form that the broker's parts need. */
 
 import { compressionType } from '../../../../protocol/records/compression.ts';
+import type { ActedOnKey } from '../../../common/config/acted-on.ts';
+import { listenerPrefix } from '../../../common/config/listener-values.ts';
+import type { Settings } from '../../../common/config/settings.ts';
 import { urlOf } from '../../../common/net/address.ts';
 import type { ListenerConfig } from '../../../common/net/connection.ts';
+import { type ConnectionLimits, defaultNetLimits, type NetLimits } from '../../../common/net/limits.ts';
 import type { ListenerTls } from '../../../common/platform/network/tls-front.ts';
-import type { ActedOnKey } from '../../config/acted-on.ts';
 import { assignorNames } from '../../config/assignors.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
-import { listenerPrefix } from '../../config/listeners/listener-values.ts';
-import type { Settings } from '../../config/settings.ts';
 import type { GroupCoordinatorConfig, MigrationPolicy } from '../../coordinator/group/config.ts';
 import type { ShareCoordinatorConfig } from '../../coordinator/share/config.ts';
 import type { TransactionCoordinatorConfig } from '../../coordinator/transaction/config.ts';
 import type { CleanerConfig } from '../../log/compaction/log-cleaner.ts';
 import type { SnapshotConfig } from '../../metadata/snapshot-generator.ts';
-import { type ConnectionLimits, defaultNetLimits, type NetLimits } from '../../network/limits.ts';
 import { defaultRaftConfig, type RaftConfig } from '../../raft/raft-config.ts';
 import type { QuotasOptions } from '../../security/quotas/quotas.ts';
 

@@ -1,7 +1,7 @@
+import type { TimeHistogram } from '../../../common/metrics/time-histogram.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
 import type { TotalTraffic } from '../../replication/traffic.ts';
 import type { RequestStats } from './request-stats.ts';
-import type { TimeHistogram } from './time-histogram.ts';
 
 /** Counters of all partitions and clients. They take no time to read. */
 export interface Activity {

@@ -3,11 +3,11 @@
  * kafka_exporter for lags.
  */
 
+import { gauge, type MetricFamily } from '../../../common/metrics/metric-family.ts';
 import { clientPushMetrics } from './client-push-metrics.ts';
 import { clusterMetrics, quorumMetrics } from './cluster-metrics.ts';
 import { groupMetrics } from './group-metrics.ts';
 import { logMetrics } from './log-metrics.ts';
-import { gauge, type MetricFamily } from './metric-family.ts';
 import { networkMetrics } from './network-metrics.ts';
 import type { ObservedNode, ObservedParts } from './observed-parts.ts';
 import { producerMetrics } from './producer-metrics.ts';

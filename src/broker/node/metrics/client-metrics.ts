@@ -11,11 +11,11 @@ import { crc32c } from '../../../../protocol/records/crc32c.ts';
 import { ZERO_UUID } from '../../../../protocol/wire/uuid-text.ts';
 import { FairPool } from '../../../common/collections/fair-pool.ts';
 import { keptCopy } from '../../../common/collections/kept-copy.ts';
+import { PatternError } from '../../../common/patterns/pattern-matcher.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import { type Random, randomUuid } from '../../../common/platform/random.ts';
 import { type ClientMetricsSubscription, clientMetricsSubscription } from '../../config/client-metrics-config.ts';
-import { PatternError } from '../../config/pattern-matcher.ts';
 import type { ClientDescription, InstanceSubscription, Push } from '../../handlers/context.ts';
 import {
   ConfigResource,

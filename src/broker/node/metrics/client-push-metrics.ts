@@ -1,8 +1,8 @@
 /** Converts pushed client metrics (KIP-714) to metric families. */
 
 import type { Slices } from '../../../common/async/scheduler.ts';
+import type { MetricFamily, Sample } from '../../../common/metrics/metric-family.ts';
 import type { ClientSample } from './client-metric-totals.ts';
-import type { MetricFamily, Sample } from './metric-family.ts';
 import type { ObservedParts } from './observed-parts.ts';
 
 const PREFIX = 'kafka_client_';

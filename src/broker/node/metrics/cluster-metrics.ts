@@ -1,5 +1,5 @@
+import { counter, gauge, type MetricFamily, type Sample } from '../../../common/metrics/metric-family.ts';
 import { ConfigResource, isReplicaOffline, type MetadataImage, NO_LEADER } from '../../metadata/image/image.ts';
-import { counter, gauge, type MetricFamily, type Sample } from './metric-family.ts';
 import type { ObservedNode } from './observed-parts.ts';
 
 const MIN_ISR = 'min.insync.replicas';

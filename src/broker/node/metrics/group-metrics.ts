@@ -1,7 +1,7 @@
+import { counter, gauge, type MetricFamily, type Sample } from '../../../common/metrics/metric-family.ts';
 import type { GroupCounts } from '../../coordinator/group/group-counts.ts';
 import type { ListedGroup } from '../../coordinator/group/requests.ts';
 import type { MetadataImage } from '../../metadata/image/image.ts';
-import { counter, gauge, type MetricFamily, type Sample } from './metric-family.ts';
 import type { ObservedParts } from './observed-parts.ts';
 
 interface Committed {

@@ -1,5 +1,5 @@
+import { gauge, type MetricFamily, type Sample } from '../../../common/metrics/metric-family.ts';
 import type { Log } from '../../log/log.ts';
-import { gauge, type MetricFamily, type Sample } from './metric-family.ts';
 import type { ObservedParts } from './observed-parts.ts';
 
 /** The logs on this broker's disks. */

@@ -1,5 +1,5 @@
+import { counter, gauge, type MetricFamily, type Sample } from '../../../common/metrics/metric-family.ts';
 import type { LoginCounts } from '../requests/sasl-listener.ts';
-import { counter, gauge, type MetricFamily, type Sample } from './metric-family.ts';
 import type { ObservedNode } from './observed-parts.ts';
 import { apiName, type RequestStats } from './request-stats.ts';
 

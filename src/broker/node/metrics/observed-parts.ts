@@ -1,4 +1,5 @@
 import type { Slices } from '../../../common/async/scheduler.ts';
+import type { TimeHistogram } from '../../../common/metrics/time-histogram.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import type { GroupCoordinator } from '../../coordinator/group/group-coordinator.ts';
@@ -20,7 +21,6 @@ import type { VerificationStats } from '../transaction-checks.ts';
 import type { ClientMetrics } from './client-metrics.ts';
 import type { LoopHolds } from './loop-watch.ts';
 import type { RequestStats } from './request-stats.ts';
-import type { TimeHistogram } from './time-histogram.ts';
 
 /** The parts of every node that metrics read. */
 export interface ObservedNode {

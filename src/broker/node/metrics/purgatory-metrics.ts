@@ -1,4 +1,4 @@
-import { gauge, type MetricFamily } from './metric-family.ts';
+import { gauge, type MetricFamily } from '../../../common/metrics/metric-family.ts';
 import type { ObservedParts } from './observed-parts.ts';
 
 /**

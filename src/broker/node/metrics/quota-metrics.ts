@@ -1,6 +1,6 @@
+import { counter, gauge, type MetricFamily } from '../../../common/metrics/metric-family.ts';
 import type { QuotaUsage } from '../../security/quotas/budget.ts';
 import type { QuotaKind } from '../../security/quotas/quota-rules.ts';
-import { counter, gauge, type MetricFamily } from './metric-family.ts';
 import type { ObservedNode } from './observed-parts.ts';
 
 /** The names of Kafka's metrics for the quotas of users and client ids: their group, their rate, and what it counts. */

@@ -1,5 +1,5 @@
 /** How far the replicas on this broker are behind their leaders, and what replication costs. */
-import { counter, gauge, type MetricFamily, type Sample } from './metric-family.ts';
+import { counter, gauge, type MetricFamily, type Sample } from '../../../common/metrics/metric-family.ts';
 import type { ObservedParts } from './observed-parts.ts';
 
 export async function replicationMetrics({

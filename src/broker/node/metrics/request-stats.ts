@@ -1,7 +1,7 @@
 /** Counters of requests. They cost two additions for each request. Times are measured only if somebody asks for them. */
 import type { ErrorName } from '../../../../protocol/errors.ts';
+import { TimeHistogram } from '../../../common/metrics/time-histogram.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
-import { TimeHistogram } from './time-histogram.ts';
 
 /** One API's requests. */
 export class ApiStats {

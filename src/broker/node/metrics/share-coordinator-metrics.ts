@@ -1,5 +1,5 @@
+import { gauge, type MetricFamily, type Sample } from '../../../common/metrics/metric-family.ts';
 import { UNINITIALIZED } from '../../coordinator/share/persister.ts';
-import { gauge, type MetricFamily, type Sample } from './metric-family.ts';
 import type { ObservedParts } from './observed-parts.ts';
 
 /** The partitions of __share_group_state that this broker has loaded. Lags are shown for partitions with a replica on this broker. */

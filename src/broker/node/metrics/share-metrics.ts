@@ -1,7 +1,7 @@
+import { counter, gauge, type MetricFamily, type Sample } from '../../../common/metrics/metric-family.ts';
 import type { SharePartition } from '../../share/share-partition.ts';
 import type { ShareGroup } from '../../share/share-ports.ts';
 import { isAcquirable, RecordState, type Run } from '../../share/window.ts';
-import { counter, gauge, type MetricFamily, type Sample } from './metric-family.ts';
 import type { ObservedParts } from './observed-parts.ts';
 
 /** By `AcknowledgeType`. Kafka does not count gaps. */

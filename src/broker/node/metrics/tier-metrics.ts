@@ -1,6 +1,6 @@
+import { counter, gauge, type MetricFamily } from '../../../common/metrics/metric-family.ts';
 import type { TierStatus } from '../../tier/partitions/tiered-partition.ts';
 import type { TierCounts } from '../../tier/ports.ts';
-import { counter, gauge, type MetricFamily } from './metric-family.ts';
 import type { ObservedParts } from './observed-parts.ts';
 
 type Table<Of> = readonly (readonly [name: string, field: keyof Of, help: string])[];

@@ -1,5 +1,5 @@
+import { counter, type MetricFamily } from '../../../common/metrics/metric-family.ts';
 import type { Traffic } from '../../replication/traffic.ts';
-import { counter, type MetricFamily } from './metric-family.ts';
 import type { ObservedParts } from './observed-parts.ts';
 
 const COUNTERS: readonly (readonly [string, string, (traffic: Traffic) => number])[] = [

@@ -1,4 +1,4 @@
-import { counter, gauge, type MetricFamily } from './metric-family.ts';
+import { counter, gauge, type MetricFamily } from '../../../common/metrics/metric-family.ts';
 import type { ObservedParts } from './observed-parts.ts';
 
 /** Transactions that this broker coordinates, and its questions to coordinators about writes of transactions. */

@@ -12,6 +12,9 @@ import {
   saslCredentials,
 } from '../../../client/client-config.ts';
 import { ConfigError } from '../../../common/config/config-error.ts';
+import { listenerPrefix } from '../../../common/config/listener-values.ts';
+import type { SecurityProtocol } from '../../../common/config/listeners.ts';
+import type { Settings } from '../../../common/config/settings.ts';
 import { hostAndPort } from '../../../common/net/address.ts';
 import { ConnectionError } from '../../../common/net/client-socket.ts';
 import type { FrameHandler } from '../../../common/net/connection.ts';
@@ -19,9 +22,6 @@ import type { Logger } from '../../../common/platform/logging/logger.ts';
 import { RepeatedWarnings } from '../../../common/platform/logging/repeated-warnings.ts';
 import type { ClientTls } from '../../../common/platform/network/network.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
-import { listenerPrefix } from '../../config/listeners/listener-values.ts';
-import type { SecurityProtocol } from '../../config/listeners/listeners.ts';
-import type { Settings } from '../../config/settings.ts';
 import type { CertificateExpiry } from '../certificate-expiry.ts';
 import { NodeClient } from './node-client.ts';
 
@@ -129,7 +129,7 @@ export class NodeConnections {
   }
 
   async #loadTls(listener: string): Promise<ClientTls> {
-    const { nodeTls } = await import('../../config/security/client-tls.ts');
+    const { nodeTls } = await import('../../../common/security/client-tls.ts');
     const tls = await nodeTls(this.#options.settings(), listener);
     if (tls.cert !== undefined) this.#options.certificates?.track(listener, tls.cert);
     return tls;

@@ -9,7 +9,7 @@ import type { Decoded, Encodable, Message } from '../../../../protocol/schema/ta
 import type { Api, SendOptions } from '../../../client/broker-connection.ts';
 import type { BrokerLink } from '../../../client/connection-pool.ts';
 import { addressBytes } from '../../../common/platform/network/ip-address.ts';
-import { encodePrincipal, type Principal } from '../../security/principal.ts';
+import { encodePrincipal, type Principal } from '../../../common/security/principal.ts';
 
 export const ENVELOPE = [envelopeRequest, envelopeResponse] as const;
 

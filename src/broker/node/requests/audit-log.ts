@@ -1,13 +1,14 @@
 /** Logs refused and administrative requests as `samsa.audit`: the user, the address, and the ACLs that decided. */
+
+import { AclOperation, AclPermission, PatternType, ResourceType } from '../../../../protocol/acls.ts';
 import { ErrorCode, type ErrorName, errorName } from '../../../../protocol/errors.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import { RepeatedWarnings } from '../../../common/platform/logging/repeated-warnings.ts';
+import { principalName } from '../../../common/security/principal.ts';
 import type { Handler } from '../../handlers/handler.ts';
 import type { RequestContext } from '../../handlers/request-context.ts';
-import { AclOperation, AclPermission, PatternType, ResourceType } from '../../metadata/image/acls.ts';
 import type { AccessDecision, Requester } from '../../security/authorizer.ts';
-import { principalName } from '../../security/principal.ts';
 import { apiName } from '../metrics/request-stats.ts';
 
 /** Fields of requests that say what is changed. Values of configs, passwords and tokens are not among them. */

@@ -11,10 +11,10 @@ import { describeClusterRequest } from '../../../../protocol/schema/60-describe-
 import type { ListenerType } from '../../../../protocol/schema/table.ts';
 import type { FrameHandler } from '../../../common/net/connection.ts';
 import type { Random } from '../../../common/platform/random.ts';
+import { ANONYMOUS } from '../../../common/security/principal.ts';
 import type { ControllerContext } from '../../handlers/context.ts';
 import { brokerHandlers, controllerHandlers } from '../../handlers/table.ts';
 import type { QuorumDescription } from '../../raft/messages.ts';
-import { ANONYMOUS } from '../../security/principal.ts';
 import type { MetadataCredentialsOptions } from '../../security/sasl/scram-credentials.ts';
 import type { ListenersTls } from '../config/listener-tls.ts';
 import { openSaslListeners } from '../config/listeners.ts';

@@ -2,8 +2,8 @@
 
 import type { RequestHeader } from '../../../../protocol/headers.ts';
 import type { Connection, ResponseTurn } from '../../../common/net/connection.ts';
+import { type Principal, principalName } from '../../../common/security/principal.ts';
 import type { ClientSession, RequestContext } from '../../handlers/request-context.ts';
-import { type Principal, principalName } from '../../security/principal.ts';
 import type { RequestQuota } from '../../security/quotas/request-quota.ts';
 import type { RequestStats } from '../metrics/request-stats.ts';
 

@@ -12,11 +12,11 @@ import type { Connection, FrameHandler, FrameResponse, ResponseTurn } from '../.
 import type { Clock } from '../../../common/platform/clock.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import { networkOf } from '../../../common/platform/network/ip-address.ts';
-import type { ListenerConfig } from '../../config/listeners/listeners.ts';
+import { ANONYMOUS, principalName } from '../../../common/security/principal.ts';
+import { MAX_PENDING_LOGINS_PER_NETWORK } from '../../../common/security/sasl-mechanism.ts';
+import type { ListenerConfig } from '../../config/listener-config.ts';
 import type { ControllerContext } from '../../handlers/context.ts';
 import { CloseConnection } from '../../handlers/handler.ts';
-import { ANONYMOUS, principalName } from '../../security/principal.ts';
-import { MAX_PENDING_LOGINS_PER_NETWORK } from '../../security/sasl/mechanism.ts';
 import { enabledMechanisms } from '../../security/sasl/mechanisms.ts';
 import { MetadataCredentials, type MetadataCredentialsOptions } from '../../security/sasl/scram-credentials.ts';
 import { type Authenticated, type EnabledMechanism, SaslSession } from '../../security/sasl/session.ts';

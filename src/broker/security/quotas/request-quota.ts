@@ -1,6 +1,6 @@
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
-import type { Principal } from '../principal.ts';
+import type { Principal } from '../../../common/security/principal.ts';
 import type { Budget } from './budget.ts';
 import type { ClientQuotaKind } from './quota-rules.ts';
 

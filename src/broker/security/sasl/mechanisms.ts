@@ -8,8 +8,8 @@ import {
 import type { Clock } from '../../../common/platform/clock.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import type { Random } from '../../../common/platform/random.ts';
+import type { HttpLogins, SaslExchange } from '../../../common/security/sasl-mechanism.ts';
 import type { SaslMechanismConfig, SaslMechanismName } from '../../config/security/sasl-config.ts';
-import type { HttpLogins, SaslExchange } from './mechanism.ts';
 import { OAuthServer, type TokenCheck } from './oauth-server.ts';
 import { PasswordLogins } from './password-logins.ts';
 import { PlainServer } from './plain-server.ts';

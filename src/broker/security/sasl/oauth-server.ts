@@ -1,5 +1,10 @@
 /** The server's side of OAUTHBEARER (RFC 7628), with the messages of Kafka's `OAuthBearerSaslServer`. */
-import { type SaslExchange, SaslFailure, type SaslIdentity, type SaslStep } from './mechanism.ts';
+import {
+  type SaslExchange,
+  SaslFailure,
+  type SaslIdentity,
+  type SaslStep,
+} from '../../../common/security/sasl-mechanism.ts';
 
 /** A token is refused. The message is for the log, and contains no text of the token. */
 export class InvalidToken extends Error {

@@ -11,9 +11,9 @@ import {
 } from '../../../../protocol/sasl/scram.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 import type { Random } from '../../../common/platform/random.ts';
+import { USER } from '../../../common/security/principal.ts';
+import { type HttpLogins, type Login, SaslFailure } from '../../../common/security/sasl-mechanism.ts';
 import type { SaslConfig } from '../../config/security/sasl-config.ts';
-import { USER } from '../principal.ts';
-import { type HttpLogins, type Login, SaslFailure } from './mechanism.ts';
 import { PlainServer } from './plain-server.ts';
 import type { MetadataCredentials } from './scram-credentials.ts';
 import type { ScramVerifier } from './scram-server.ts';

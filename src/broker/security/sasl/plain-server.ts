@@ -1,7 +1,7 @@
 /** The server's side of PLAIN (RFC 4616), with the messages of Kafka's `PlainSaslServer`. */
 import { createHash, timingSafeEqual } from 'node:crypto';
-import { type Principal, USER } from '../principal.ts';
-import { type SaslExchange, SaslFailure, type SaslStep } from './mechanism.ts';
+import { type Principal, USER } from '../../../common/security/principal.ts';
+import { type SaslExchange, SaslFailure, type SaslStep } from '../../../common/security/sasl-mechanism.ts';
 
 const NO_CHALLENGE = Buffer.alloc(0);
 

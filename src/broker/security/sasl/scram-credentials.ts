@@ -2,11 +2,11 @@
 import { timingSafeEqual } from 'node:crypto';
 import { type ScramMechanism, saltPassword, serverKeysOf } from '../../../../protocol/sasl/scram.ts';
 import type { Random } from '../../../common/platform/random.ts';
+import { splitPrincipal, USER } from '../../../common/security/principal.ts';
 import { tokenHmac } from '../../metadata/control/token-control.ts';
 import type { MetadataImage } from '../../metadata/image/image.ts';
 import { scramKey } from '../../metadata/image/scram-credentials.ts';
 import { type DelegationToken, securityRecords } from '../../metadata/image/security-records.ts';
-import { splitPrincipal, USER } from '../principal.ts';
 import type { ScramCredentials, ScramVerifier, TokenVerifier } from './scram-server.ts';
 
 const SALT_BYTES = 16;

@@ -6,8 +6,13 @@
 import { timingSafeEqual } from 'node:crypto';
 import { type ScramMechanism, type ServerKeys, signature, storedKeyOf, xor } from '../../../../protocol/sasl/scram.ts';
 import type { Random } from '../../../common/platform/random.ts';
-import { type Principal, USER } from '../principal.ts';
-import { type SaslExchange, SaslFailure, type SaslIdentity, type SaslStep } from './mechanism.ts';
+import { type Principal, USER } from '../../../common/security/principal.ts';
+import {
+  type SaslExchange,
+  SaslFailure,
+  type SaslIdentity,
+  type SaslStep,
+} from '../../../common/security/sasl-mechanism.ts';
 
 /** The stored credential of a user or token. */
 export interface ScramVerifier extends ServerKeys {

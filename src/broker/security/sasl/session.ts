@@ -4,8 +4,13 @@
  */
 import { ErrorCode } from '../../../../protocol/errors.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
-import { type Principal, principalName } from '../principal.ts';
-import { type SaslExchange, SaslFailure, type SaslIdentity, type SaslStep } from './mechanism.ts';
+import { type Principal, principalName } from '../../../common/security/principal.ts';
+import {
+  type SaslExchange,
+  SaslFailure,
+  type SaslIdentity,
+  type SaslStep,
+} from '../../../common/security/sasl-mechanism.ts';
 import { assertSaslTransition, type Incoming, type SaslState, saslVerdicts, type Verdict } from './states.ts';
 
 export interface EnabledMechanism {

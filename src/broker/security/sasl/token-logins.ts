@@ -3,7 +3,7 @@
 import { createHash } from 'node:crypto';
 import { LRUCache } from 'lru-cache';
 import type { Clock } from '../../../common/platform/clock.ts';
-import { type HttpLogins, type Login, SaslFailure } from './mechanism.ts';
+import { type HttpLogins, type Login, SaslFailure } from '../../../common/security/sasl-mechanism.ts';
 import { InvalidToken, type TokenCheck } from './oauth-server.ts';
 
 const MAX_KNOWN_BYTES = 1024 * 1024;

@@ -9,7 +9,7 @@ import { remotePartitionDeleteMetadataRecord } from '../../../../protocol/schema
 import type { Decoded } from '../../../../protocol/schema/table.ts';
 import { DecodeError } from '../../../../protocol/wire/decode-error.ts';
 import { murmur2 } from '../../../common/collections/java-hash.ts';
-import { REMOTE_METADATA_TOPIC } from '../../config/system-topics.ts';
+import { REMOTE_METADATA_TOPIC } from '../../../common/config/system-topics.ts';
 import { openFrame, writeFrame } from '../../metadata/image/record-frame.ts';
 
 /** The position of a state is its number in records. */

@@ -5,10 +5,10 @@ import { REASONS } from '../../../admin/balancer/layout.ts';
 import { bytesOf, sharesOf } from '../../../admin/balancer/shares.ts';
 import { valueOnAnyBroker } from '../../../admin/excluded-brokers.ts';
 import { count } from '../../../admin/health/finding.ts';
-import { stopMoves } from '../../../admin/moves.ts';
-import { AUTO_BALANCE } from '../../../broker/config/balance-keys.ts';
-import { bytesPerSecondOf, withoutUnit } from '../../../broker/config/units.ts';
+import { stopMoves } from '../../../admin/reassignments.ts';
 import { partitionName } from '../../../client/offsets.ts';
+import { AUTO_BALANCE } from '../../../common/config/balance-keys.ts';
+import { bytesPerSecondOf, withoutUnit } from '../../../common/config/units.ts';
 import { ExitCode } from '../../exit-code.ts';
 import { type Session, UsageError } from '../session.ts';
 

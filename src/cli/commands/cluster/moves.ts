@@ -1,15 +1,15 @@
 /** `samsa cluster moves` and `samsa cluster throttle`. */
 import { text as readAll } from 'node:stream/consumers';
+import { count } from '../../../admin/health/finding.ts';
 import {
   type Assignment,
   cancelChosenMoves,
   describeMoves,
   planChosenMoves,
   runChosenMoves,
-} from '../../../admin/chosen-moves.ts';
-import { count } from '../../../admin/health/finding.ts';
-import type { Transfer } from '../../../admin/moves.ts';
-import { listThrottles, removeThrottles, setThrottle, type Throttles } from '../../../admin/throttles.ts';
+} from '../../../admin/manual-reassignments.ts';
+import type { Transfer } from '../../../admin/reassignments.ts';
+import { listThrottles, removeThrottles, setThrottle, type Throttles } from '../../../admin/replication-throttles.ts';
 import { partitionName } from '../../../client/offsets.ts';
 import { parseAssignment, readText, type Session, UsageError } from '../session.ts';
 import { type MoveFlags, rateOf, showEvent, stoppable } from './balance.ts';

@@ -3,7 +3,7 @@
  * the exporter's example. This module repeats metrics under the names of Strimzi (`kafka-metrics.yaml`) and Confluent
  * (`kafka_broker.yml`). Metrics with a series for each partition have the same name everywhere, so a scrape grows little.
  */
-import type { MetricFamily } from '../../../broker/node/metrics/metric-family.ts';
+import type { MetricFamily } from '../../../common/metrics/metric-family.ts';
 
 const RENAMES: readonly (readonly [known: RegExp, also: string])[] = [
   [/^(kafka_server_brokertopicmetrics_.+)_total$/, '$1persec'],

@@ -1,6 +1,7 @@
 /** Formats the broker's metrics as Prometheus text (0.0.4). */
-import type { MetricFamily, Sample } from '../../../broker/node/metrics/metric-family.ts';
+
 import type { Slices } from '../../../common/async/scheduler.ts';
+import type { MetricFamily, Sample } from '../../../common/metrics/metric-family.ts';
 
 /**
  * Yields to other work between slices: a broker with 10,000 partitions has 40,000 lines.

@@ -1,6 +1,6 @@
 /** Metrics of HTTP itself, counted from the first scrape on. */
-import { counter, gauge, type MetricFamily } from '../../../broker/node/metrics/metric-family.ts';
-import { TimeHistogram } from '../../../broker/node/metrics/time-histogram.ts';
+import { counter, gauge, type MetricFamily } from '../../../common/metrics/metric-family.ts';
+import { TimeHistogram } from '../../../common/metrics/time-histogram.ts';
 import { ProcessWatch } from '../../../common/platform/process-watch.ts';
 import type { Admission } from '../server/admission.ts';
 

@@ -3,7 +3,7 @@
  * process ends, which would leak when tests start many brokers.
  */
 import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8';
-import { counter, gauge, type MetricFamily, type Sample } from '../../../broker/node/metrics/metric-family.ts';
+import { counter, gauge, type MetricFamily, type Sample } from '../../../common/metrics/metric-family.ts';
 import {
   GC_BUCKETS_SECONDS,
   loopDelayMs,

@@ -1,10 +1,10 @@
 /** What a worker does with a queue: receive, acknowledge, extend. */
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type { KafkaError } from '../../../../protocol/errors.ts';
-import { principalName } from '../../../broker/security/principal.ts';
 import { requestError } from '../../../client/errors.ts';
 import type { Lock } from '../../../client/share/lock.ts';
 import { javaAddress } from '../../../common/platform/network/ip-address.ts';
+import { principalName } from '../../../common/security/principal.ts';
 import type { HttpContext } from '../context.ts';
 import { converted, messageText } from '../message-texts.ts';
 import type { FromSchema } from '../open-api/from-schema.ts';

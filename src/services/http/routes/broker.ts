@@ -1,11 +1,11 @@
 /** This broker: its addresses and disks, and its work during the last hour. */
 import type { FastifyInstance } from 'fastify';
 import packageJson from '../../../../package.json' with { type: 'json' };
-import type { HttpEndpoint } from '../../../broker/config/listeners/http-listeners.ts';
-import { SECURITY_PROTOCOLS } from '../../../broker/config/listeners/listeners.ts';
 import type { Broker } from '../../../broker/node/broker.ts';
 import { errorOf } from '../../../client/errors.ts';
 import { describeLogDirs, isNearlyFull, type LogDir } from '../../../client/log-dirs.ts';
+import type { HttpEndpoint } from '../../../common/config/http-listeners.ts';
+import { SECURITY_PROTOCOLS } from '../../../common/config/listeners.ts';
 import { hostAndPort, urlOf } from '../../../common/net/address.ts';
 import { checkMayDescribeCluster } from '../cluster-access.ts';
 import type { HttpContext } from '../context.ts';

@@ -1,13 +1,13 @@
 import type { FastifyInstance } from 'fastify';
 import { ErrorCode, KafkaError } from '../../../../protocol/errors.ts';
 import { topicTiers } from '../../../admin/tiers.ts';
-import { refuseUnknownTopicConfigs } from '../../../broker/config/topic-config.ts';
-import { unitOf, withoutUnit } from '../../../broker/config/units.ts';
 import type { TopicMetadata } from '../../../client/cluster.ts';
 import { ConfigResourceType, describeConfigs } from '../../../client/configs.ts';
 import { errorOf, throwIfFailed } from '../../../client/errors.ts';
 import type { LocalClient } from '../../../client/local/local-client.ts';
 import { EARLIEST, LATEST } from '../../../client/offsets.ts';
+import { refuseUnknownTopicConfigs } from '../../../common/config/topic-keys.ts';
+import { unitOf, withoutUnit } from '../../../common/config/units.ts';
 import type { HttpContext } from '../context.ts';
 import type { FromSchema } from '../open-api/from-schema.ts';
 import { failures } from '../open-api/schemas.ts';

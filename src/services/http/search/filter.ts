@@ -1,6 +1,6 @@
 /** Decides whether a message is one that a search wants. */
 import { KafkaError } from '../../../../protocol/errors.ts';
-import { compileRe2, Re2Error } from '../../../broker/config/re2.ts';
+import { compileRe2, Re2Error } from '../../../common/patterns/re2.ts';
 import { type Content, type Scalar, SearchedMessage } from './searched-message.ts';
 import { parseTerms, type Term, type Wanted } from './terms.ts';
 

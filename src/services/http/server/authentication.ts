@@ -7,13 +7,6 @@ import type { FastifyReply, FastifyRequest, onRequestHookHandler } from 'fastify
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { BrokerConfig } from '../../../broker/config/broker-config.ts';
 import type { Broker } from '../../../broker/node/broker.ts';
-import { ANONYMOUS } from '../../../broker/security/principal.ts';
-import {
-  type HttpLogins,
-  type Login,
-  MAX_PENDING_LOGINS_PER_NETWORK,
-  SaslFailure,
-} from '../../../broker/security/sasl/mechanism.ts';
 import { httpLogins } from '../../../broker/security/sasl/mechanisms.ts';
 import { MetadataCredentials } from '../../../broker/security/sasl/scram-credentials.ts';
 import { FairPool } from '../../../common/collections/fair-pool.ts';
@@ -22,6 +15,13 @@ import type { Clock } from '../../../common/platform/clock.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import { RepeatedWarnings } from '../../../common/platform/logging/repeated-warnings.ts';
 import { javaAddress, networkOf } from '../../../common/platform/network/ip-address.ts';
+import { ANONYMOUS } from '../../../common/security/principal.ts';
+import {
+  type HttpLogins,
+  type Login,
+  MAX_PENDING_LOGINS_PER_NETWORK,
+  SaslFailure,
+} from '../../../common/security/sasl-mechanism.ts';
 import type { FailedLogins } from '../observability/http-metrics.ts';
 import type { Https } from './https.ts';
 

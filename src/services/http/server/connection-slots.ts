@@ -4,10 +4,10 @@
  */
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { KafkaError } from '../../../../protocol/errors.ts';
-import { ConnectionQuotas, type ConnectionQuotasOptions } from '../../../broker/network/connection-quotas.ts';
-import type { ConnectionLimits } from '../../../broker/network/limits.ts';
 import { FairEviction } from '../../../common/collections/fair-eviction.ts';
 import { FairPool } from '../../../common/collections/fair-pool.ts';
+import { ConnectionQuotas, type ConnectionQuotasOptions } from '../../../common/net/connection-quotas.ts';
+import type { ConnectionLimits } from '../../../common/net/limits.ts';
 import type { Clock, Timer } from '../../../common/platform/clock.ts';
 import { DESCRIPTORS_USED_UP, lastDescriptors } from '../../../common/platform/files/descriptors.ts';
 import { javaAddress, networkOf } from '../../../common/platform/network/ip-address.ts';

@@ -1,7 +1,7 @@
 import type { FastifyRequest } from 'fastify';
 import type { Broker } from '../../../broker/node/broker.ts';
-import { type Principal, principalName } from '../../../broker/security/principal.ts';
 import type { LocalClient } from '../../../client/local/local-client.ts';
+import { type Principal, principalName } from '../../../common/security/principal.ts';
 import { MAX_UNFINISHED } from './pipelined.ts';
 
 type Socket = FastifyRequest['socket'];

@@ -6,17 +6,17 @@ import type { ServerOptions } from 'node:https';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { BrokerConfig } from '../../../broker/config/broker-config.ts';
-import { listenerPrefix } from '../../../broker/config/listeners/listener-values.ts';
-import { type SslConfig, sslConfig } from '../../../broker/config/security/ssl-config.ts';
-import type { Settings } from '../../../broker/config/settings.ts';
 import type { Broker } from '../../../broker/node/broker.ts';
-import { listenerTls, principalMapper, warnOfOldCertificates } from '../../../broker/node/config/listener-tls.ts';
-import { subjectName } from '../../../broker/security/distinguished-name.ts';
-import { ANONYMOUS, type Principal } from '../../../broker/security/principal.ts';
-import type { SslPrincipalMapper } from '../../../broker/security/ssl-principal-mapper.ts';
 import { ConfigError } from '../../../common/config/config-error.ts';
+import { listenerPrefix } from '../../../common/config/listener-values.ts';
+import type { Settings } from '../../../common/config/settings.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import { distrustOf, type ListenerTls, serverOptions } from '../../../common/platform/network/tls-front.ts';
+import { subjectName } from '../../../common/security/distinguished-name.ts';
+import { ANONYMOUS, type Principal } from '../../../common/security/principal.ts';
+import { listenerTls, principalMapper, warnOfOldCertificates } from '../../../common/security/server-tls.ts';
+import { type SslConfig, sslConfig } from '../../../common/security/ssl-config.ts';
+import type { SslPrincipalMapper } from '../../../common/security/ssl-principal-mapper.ts';
 
 const NAME = 'https';
 

@@ -1,6 +1,6 @@
 /** Opens the addresses of an HTTP listener. */
 import type { FastifyInstance } from 'fastify';
-import type { HttpEndpoint } from '../../../broker/config/listeners/http-listeners.ts';
+import type { HttpEndpoint } from '../../../common/config/http-listeners.ts';
 import { codeOf } from '../../../common/platform/failure.ts';
 import type { ListeningPort } from '../../../common/platform/network/network.ts';
 import { nodeNetwork } from '../../../common/platform/network/node-network.ts';

@@ -1,7 +1,7 @@
 /** Rules for all WebSockets, whatever their sub-protocol. */
 import type { IncomingMessage } from 'node:http';
 import type { WebSocket } from 'ws';
-import type { Login } from '../../../broker/security/sasl/mechanism.ts';
+import type { Login } from '../../../common/security/sasl-mechanism.ts';
 import type { HttpContext } from '../context.ts';
 import type { Admitted } from '../server/admission.ts';
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { PatternError } from '../../../../src/broker/config/pattern-matcher.ts';
+import { PatternError } from '../../../../src/common/patterns/pattern-matcher.ts';
 import { SandboxError } from '../../../../src/common/platform/workers/sandbox.ts';
 import { assignmentOf, ConsumerFixture } from '../support/consumer-fixture.ts';
 import { settled } from '../support/counters.ts';

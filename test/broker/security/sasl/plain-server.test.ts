@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { SaslFailure } from '../../../../src/broker/security/sasl/mechanism.ts';
 import { PlainServer } from '../../../../src/broker/security/sasl/plain-server.ts';
+import { SaslFailure } from '../../../../src/common/security/sasl-mechanism.ts';
 
 const USERS = new Map([
   ['alice', 'secret'],

@@ -7,7 +7,6 @@ import {
   scramMechanisms,
   serverKeysOf,
 } from '../../../../protocol/sasl/scram.ts';
-import { SaslFailure } from '../../../../src/broker/security/sasl/mechanism.ts';
 import {
   type ScramCredentials,
   ScramServer,
@@ -15,6 +14,7 @@ import {
 } from '../../../../src/broker/security/sasl/scram-server.ts';
 import { ScramClient } from '../../../../src/client/scram-client.ts';
 import { type Random, seededRandom } from '../../../../src/common/platform/random.ts';
+import { SaslFailure } from '../../../../src/common/security/sasl-mechanism.ts';
 
 const SHA_256 = scramMechanism('SCRAM-SHA-256');
 

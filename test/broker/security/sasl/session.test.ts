@@ -1,8 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { ErrorCode } from '../../../../protocol/errors.ts';
-import type { Principal } from '../../../../src/broker/security/principal.ts';
-import { type SaslExchange, SaslFailure } from '../../../../src/broker/security/sasl/mechanism.ts';
 import { type Authenticated, SaslSession } from '../../../../src/broker/security/sasl/session.ts';
 import {
   type Incoming,
@@ -11,6 +9,8 @@ import {
   saslVerdicts,
 } from '../../../../src/broker/security/sasl/states.ts';
 import { SimulatedClock } from '../../../../src/common/platform/clock.ts';
+import type { Principal } from '../../../../src/common/security/principal.ts';
+import { type SaslExchange, SaslFailure } from '../../../../src/common/security/sasl-mechanism.ts';
 
 const START_MS = 1_700_000_000_000;
 

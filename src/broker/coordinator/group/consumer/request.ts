@@ -3,7 +3,7 @@
 import { KafkaError } from '../../../../../protocol/errors.ts';
 import type { consumerGroupHeartbeatRequest } from '../../../../../protocol/schema/68-consumer-group-heartbeat.ts';
 import type { Decoded } from '../../../../../protocol/schema/table.ts';
-import type { PatternMatcher } from '../../../config/pattern-matcher.ts';
+import type { PatternMatcher } from '../../../../common/patterns/pattern-matcher.ts';
 import { AWAY_EPOCH, JOINING_EPOCH, LEAVING_EPOCH, type ReportedPartitions } from '../modern/current-assignment.ts';
 import { checkNotEmpty, invalidRequest } from '../modern/members.ts';
 

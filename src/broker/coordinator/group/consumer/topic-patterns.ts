@@ -1,6 +1,6 @@
 /** Subscriptions by regular expression: RE2's syntax, held against whole topic names. */
 import { KafkaError } from '../../../../../protocol/errors.ts';
-import { PatternError, type PatternMatcher } from '../../../config/pattern-matcher.ts';
+import { PatternError, type PatternMatcher } from '../../../../common/patterns/pattern-matcher.ts';
 
 /** The error for a heartbeat that brings this pattern into a group, or null if the pattern is valid. */
 export async function validatePattern(match: PatternMatcher, pattern: string): Promise<KafkaError | null> {

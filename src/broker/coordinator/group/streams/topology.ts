@@ -4,7 +4,7 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import { KafkaError } from '../../../../../protocol/errors.ts';
-import { isInternalTopic } from '../../../config/system-topics.ts';
+import { isInternalTopic } from '../../../../common/config/system-topics.ts';
 import { invalidTopicName } from '../../../metadata/control/topic-names.ts';
 import type { ValueOf } from '../modern/modern-records.ts';
 

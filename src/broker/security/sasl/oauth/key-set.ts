@@ -2,7 +2,7 @@ import { createLocalJWKSet, errors, type JWTVerifyGetKey } from 'jose';
 import type { Clock } from '../../../../common/platform/clock.ts';
 import type { Logger } from '../../../../common/platform/logging/logger.ts';
 import { readUrl } from '../../../../common/platform/network/web.ts';
-import { identityProviderTls } from '../../../config/security/client-tls.ts';
+import { identityProviderTls } from '../../../../common/security/client-tls.ts';
 import type { SignedTokens } from '../../../config/security/oauth-config.ts';
 
 const TIMEOUT_MS = 5_000;

@@ -2,8 +2,8 @@
 import { errors, type JWTPayload, type JWTVerifyOptions, jwtVerify, UnsecuredJWT } from 'jose';
 import type { Clock } from '../../../../common/platform/clock.ts';
 import type { Logger } from '../../../../common/platform/logging/logger.ts';
+import { USER } from '../../../../common/security/principal.ts';
 import type { OAuthConfig } from '../../../config/security/oauth-config.ts';
-import { USER } from '../../principal.ts';
 import { InvalidToken, type TokenCheck } from '../oauth-server.ts';
 import { KeySet } from './key-set.ts';
 

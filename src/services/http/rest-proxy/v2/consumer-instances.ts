@@ -1,9 +1,9 @@
-import { principalName } from '../../../../broker/security/principal.ts';
-import type { Login } from '../../../../broker/security/sasl/mechanism.ts';
 import type { LocalClient } from '../../../../client/local/local-client.ts';
 import { textKey } from '../../../../common/collections/safe-keys.ts';
 import type { Clock, Timer } from '../../../../common/platform/clock.ts';
 import type { Random } from '../../../../common/platform/random.ts';
+import { principalName } from '../../../../common/security/principal.ts';
+import type { Login } from '../../../../common/security/sasl-mechanism.ts';
 import { RestError } from '../rest-error.ts';
 import { ConsumerInstance, type InstanceSettings } from './consumer-instance.ts';
 import { RestCode } from './rest-error.ts';

@@ -2,8 +2,8 @@
 
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { KafkaError } from '../../../../../protocol/errors.ts';
-import { PatternError, type PatternMatcher, patternMatcher } from '../../../../broker/config/pattern-matcher.ts';
 import type { WantedTopics } from '../../../../client/groups/subscription.ts';
+import { PatternError, type PatternMatcher, patternMatcher } from '../../../../common/patterns/pattern-matcher.ts';
 import type { HttpContext } from '../../context.ts';
 import { converted } from '../../message-texts.ts';
 import { objectOf, offset } from '../../open-api/schemas.ts';

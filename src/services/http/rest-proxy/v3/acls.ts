@@ -1,13 +1,7 @@
 /** `/v3/clusters/{id}/acls`. */
 import type { FastifyInstance } from 'fastify';
+import { type Acl, AclOperation, AclPermission, PatternType, ResourceType } from '../../../../../protocol/acls.ts';
 import { createAcls, deleteAcls, describeAcls } from '../../../../admin/acls.ts';
-import {
-  type Acl,
-  AclOperation,
-  AclPermission,
-  PatternType,
-  ResourceType,
-} from '../../../../broker/metadata/image/acls.ts';
 import type { HttpContext } from '../../context.ts';
 import type { FromSchema } from '../../open-api/from-schema.ts';
 import type { Resource } from './resource.ts';

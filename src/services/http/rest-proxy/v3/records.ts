@@ -3,9 +3,9 @@
 import { Readable } from 'node:stream';
 import type { FastifyInstance } from 'fastify';
 import { KafkaError } from '../../../../../protocol/errors.ts';
-import type { Login } from '../../../../broker/security/sasl/mechanism.ts';
 import { parseInstant } from '../../../../client/iso-time.ts';
 import type { LocalClient } from '../../../../client/local/local-client.ts';
+import type { Login } from '../../../../common/security/sasl-mechanism.ts';
 import type { HttpContext } from '../../context.ts';
 import { jsonParser } from '../../json-bodies.ts';
 import type { JsonPath } from '../../json-text.ts';

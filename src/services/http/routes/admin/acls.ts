@@ -1,14 +1,8 @@
 /** ACLs, with names in place of Kafka's codes. */
 import type { FastifyInstance } from 'fastify';
+import { type Acl, AclOperation, AclPermission, PatternType, ResourceType } from '../../../../../protocol/acls.ts';
 import { KafkaError } from '../../../../../protocol/errors.ts';
 import { createAcls, deleteAcls, describeAcls } from '../../../../admin/acls.ts';
-import {
-  type Acl,
-  AclOperation,
-  AclPermission,
-  PatternType,
-  ResourceType,
-} from '../../../../broker/metadata/image/acls.ts';
 import type { HttpContext } from '../../context.ts';
 import { aclList, acl as aclSchema, newAcls } from '../../open-api/access.ts';
 import type { FromSchema } from '../../open-api/from-schema.ts';

@@ -2,16 +2,16 @@
 
 export { balanceCluster, previewBalance } from '../../../../admin/balance.ts';
 export { sharesOf } from '../../../../admin/balancer/shares.ts';
+export { holdElections, planElections } from '../../../../admin/elections.ts';
 export {
   cancelChosenMoves,
   describeMoves,
   planChosenMoves,
   runChosenMoves,
-} from '../../../../admin/chosen-moves.ts';
-export { holdElections, planElections } from '../../../../admin/elections.ts';
+} from '../../../../admin/manual-reassignments.ts';
 export { addController, listControllers, removeController } from '../../../../admin/nodes/controllers.ts';
 export { changeFeatures, listFeatures } from '../../../../admin/nodes/features.ts';
 export { planNodeRemoval, removeNode } from '../../../../admin/nodes/removal.ts';
 export { planReplacement, replaceNode } from '../../../../admin/nodes/replacement.ts';
-export { listThrottles, removeThrottles, setThrottle } from '../../../../admin/throttles.ts';
+export { listThrottles, removeThrottles, setThrottle } from '../../../../admin/replication-throttles.ts';
 export { changeTopics, planTopicChanges, refuseSystemTopicChanges } from '../../../../admin/topic-changes.ts';

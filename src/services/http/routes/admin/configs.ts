@@ -1,12 +1,12 @@
 /** The configs of topics and brokers. */
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { KafkaError } from '../../../../../protocol/errors.ts';
-import { listenerBaseName } from '../../../../broker/config/broker-synonyms.ts';
-import { brokerKeyNames, findBrokerKey, findThrottleKey } from '../../../../broker/config/settings.ts';
-import { refuseUnknownTopicConfigs } from '../../../../broker/config/topic-config.ts';
-import { unitOf, withoutUnit } from '../../../../broker/config/units.ts';
 import { alterConfigs, ConfigOperation, ConfigResourceType, describeConfigs } from '../../../../client/configs.ts';
 import { didYouMean } from '../../../../common/collections/closest-name.ts';
+import { listenerBaseName } from '../../../../common/config/broker-synonyms.ts';
+import { brokerKeyNames, findBrokerKey, findThrottleKey } from '../../../../common/config/settings.ts';
+import { refuseUnknownTopicConfigs } from '../../../../common/config/topic-keys.ts';
+import { unitOf, withoutUnit } from '../../../../common/config/units.ts';
 import { type ConfigView, configViews, type Level } from '../../config-views.ts';
 import type { HttpContext } from '../../context.ts';
 import { brokerParams, changedConfigs, configChanges, configList } from '../../open-api/configs.ts';

@@ -1,9 +1,9 @@
 /** What the routes of long and short operations share. */
 import type { FastifyRequest } from 'fastify';
+import { AclOperation } from '../../../../../protocol/acls.ts';
 import { KafkaError } from '../../../../../protocol/errors.ts';
-import { bytesPerSecondOf } from '../../../../broker/config/units.ts';
-import { AclOperation } from '../../../../broker/metadata/image/acls.ts';
 import { type Address, parseAddress } from '../../../../client/client-config.ts';
+import { bytesPerSecondOf } from '../../../../common/config/units.ts';
 import { checkMayDoToCluster } from '../../cluster-access.ts';
 import type { HttpContext } from '../../context.ts';
 import type { BrokerRouteOptions } from '../broker.ts';

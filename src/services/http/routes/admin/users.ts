@@ -4,7 +4,7 @@ import { KafkaError } from '../../../../../protocol/errors.ts';
 import { scramMechanisms } from '../../../../../protocol/sasl/scram.ts';
 import { alterQuotas, describeQuotas } from '../../../../admin/quotas.ts';
 import { describeUsers, removePassword, setPassword } from '../../../../admin/users.ts';
-import { unitOf, withoutUnit } from '../../../../broker/config/units.ts';
+import { unitOf, withoutUnit } from '../../../../common/config/units.ts';
 import type { HttpContext } from '../../context.ts';
 import { DEFAULT_OWNER, newPassword, quotaChanges, quotaList, userList, userParams } from '../../open-api/access.ts';
 import type { FromSchema } from '../../open-api/from-schema.ts';

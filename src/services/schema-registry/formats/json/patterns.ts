@@ -5,7 +5,7 @@
  * JavaScript's engine must never run a whole pattern, even in the sandbox: its compiler cannot be terminated, can take exponential
  * time, and ends the process if its stack overflows (ADR 0077).
  */
-import { compileRe2 } from '../../../../broker/config/re2.ts';
+import { compileRe2 } from '../../../../common/patterns/re2.ts';
 import { MAX_DEPTH } from '../format.ts';
 
 type Pattern = (text: string) => boolean;

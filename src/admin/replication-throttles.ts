@@ -1,7 +1,7 @@
 /** Shows, sets and removes the throttles of replication (KIP-73), whoever has set them. */
 import type { Cluster } from '../client/cluster.ts';
 import { alterConfigs, ConfigOperation, ConfigResourceType, describeConfigs, topicConfigs } from '../client/configs.ts';
-import { RATES, throttleMoves } from './move-throttle.ts';
+import { RATES, throttleMoves } from './reassignment-throttles.ts';
 import { listReassignments } from './replicas.ts';
 import { matchTopics } from './topic-patterns.ts';
 

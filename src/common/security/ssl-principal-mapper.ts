@@ -1,5 +1,5 @@
 /** `ssl.principal.mapping.rules` (Kafka's `SslPrincipalMapper`): maps a distinguished name to a principal's name. */
-import { JavaPattern } from '../config/java-pattern.ts';
+import { JavaPattern } from '../patterns/java-pattern.ts';
 
 const RULE = /(DEFAULT)|RULE:((?:\\.|[^\\/])*)\/((?:\\.|[^\\/])*)\/([LU]?)/;
 const SPLITTER = new RegExp(`[\\t-\\r ]*(${RULE.source}.*?|.*?)[\\t-\\r ]*(?:,[\\t-\\r ]*|$)`, 'g');

@@ -1,9 +1,9 @@
 /** TLS of the connections that this process opens: to other nodes, and to identity providers. Loaded on first use. */
 
-import { ConfigError } from '../../../common/config/config-error.ts';
-import type { ClientTls, TlsVersion } from '../../../common/platform/network/network.ts';
-import { availableCiphers, checkTls, type ListenerTls } from '../../../common/platform/network/tls-front.ts';
-import { Settings } from '../settings.ts';
+import { ConfigError } from '../config/config-error.ts';
+import { Settings } from '../config/settings.ts';
+import type { ClientTls, TlsVersion } from '../platform/network/network.ts';
+import { availableCiphers, checkTls, type ListenerTls } from '../platform/network/tls-front.ts';
 import { opensslCiphers } from './cipher-suites.ts';
 import { tlsIdentity, trustedCertificates } from './keystore.ts';
 import { type SslConfig, sslConfig } from './ssl-config.ts';

@@ -1,8 +1,8 @@
 /** The TLS configuration of a listener: `listener.name.<listener>.ssl.…` wins over `ssl.…`, as in Kafka. */
-import { ConfigError } from '../../../common/config/config-error.ts';
-import { listenerPrefix, prefixedValue } from '../listeners/listener-values.ts';
-import type { Settings } from '../settings.ts';
-import type { ConfigValue } from '../value.ts';
+import { ConfigError } from '../config/config-error.ts';
+import { listenerPrefix, prefixedValue } from '../config/listener-values.ts';
+import type { Settings } from '../config/settings.ts';
+import type { ConfigValue } from '../config/value.ts';
 
 /** A keystore or truststore: a file, or text in the configuration. */
 export interface StoreConfig {

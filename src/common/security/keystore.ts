@@ -1,8 +1,8 @@
 /** Reads certificates and keys from `ssl.keystore.…` and `ssl.truststore.…`, and converts them to PEM for Node. */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
-import { ConfigError } from '../../../common/config/config-error.ts';
-import { whyUnreadable } from '../../../common/platform/files/disk-advice.ts';
+import { ConfigError } from '../config/config-error.ts';
+import { whyUnreadable } from '../platform/files/disk-advice.ts';
 import type { KeyStoreConfig, SslConfig } from './ssl-config.ts';
 
 /** Options of `tls.createSecureContext`. */

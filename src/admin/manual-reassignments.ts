@@ -6,9 +6,9 @@ import { awaitEarlierMoves, type RunOptions, runMoves } from './balance.ts';
 import { sizesIn } from './health/cluster-health.ts';
 import { askForLogDirs } from './health/log-dir-health.ts';
 import { readLayout } from './layout.ts';
-import { type LogDirMove, planLogDirMoves, requestLogDirs } from './log-dir-moves.ts';
-import { removeMoveThrottles } from './move-throttle.ts';
-import { cancelMoves, type Transfer } from './moves.ts';
+import { type LogDirMove, planLogDirMoves, requestLogDirs } from './log-dir-reassignments.ts';
+import { removeMoveThrottles } from './reassignment-throttles.ts';
+import { cancelMoves, type Transfer } from './reassignments.ts';
 import { listReassignments } from './replicas.ts';
 import { matchPartitions, type PartitionChoice } from './topic-patterns.ts';
 

@@ -7,8 +7,8 @@ import { sleep } from '../common/platform/clock.ts';
 import type { Move } from './balancer/layout.ts';
 import { sizesIn } from './health/cluster-health.ts';
 import { askForLogDirs } from './health/log-dir-health.ts';
-import { removeMoveThrottles, throttleMoves } from './move-throttle.ts';
 import { electLeaders } from './partitions.ts';
+import { removeMoveThrottles, throttleMoves } from './reassignment-throttles.ts';
 import { alterReassignments, listReassignments } from './replicas.ts';
 import { tierReports } from './tiers.ts';
 

@@ -1,4 +1,4 @@
-import type { Windows } from '../../common/collections/sampled-rate.ts';
+import type { Windows } from '../collections/sampled-rate.ts';
 
 /** Limits of the network layer: Kafka's keys, and our own where Kafka has no limit. */
 export interface NetLimits {

@@ -1,7 +1,7 @@
 /**
  * The common interface of the SASL mechanisms: they take tokens, return challenges, and finally the client's identity.
  */
-import type { Principal } from '../principal.ts';
+import type { Principal } from './principal.ts';
 
 /** While this many logins of a network are pending or wait out their failure delay, no further one is checked. */
 export const MAX_PENDING_LOGINS_PER_NETWORK = 64;

@@ -1,5 +1,5 @@
 /** `http.listeners`: `http://host:port,https://host:port,…`. */
-import { ConfigError } from '../../../common/config/config-error.ts';
+import { ConfigError } from './config-error.ts';
 
 /** An address that serves HTTP. */
 export interface HttpEndpoint {

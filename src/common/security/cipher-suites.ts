@@ -1,5 +1,5 @@
 /** `ssl.cipher.suites`: translates Java's (IANA's) names of cipher suites to OpenSSL's. */
-import { ConfigError } from '../../../common/config/config-error.ts';
+import { ConfigError } from '../config/config-error.ts';
 
 const NAME = /^(?:TLS|SSL)_(.+)_WITH_(.+)$/;
 

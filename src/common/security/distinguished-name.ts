@@ -2,7 +2,7 @@
  * Writes the subject of a certificate as Java's `X500Principal.getName()` does (RFC 2253). Kafka uses this text as
  * principal.
  */
-import { type Element, elements, objectIdentifier } from '../../common/platform/der.ts';
+import { type Element, elements, objectIdentifier } from '../platform/der.ts';
 
 /** Java's keywords for RFC 2253. Other attributes are written with their object identifier and a value in hex. */
 const KEYWORDS: Readonly<Record<string, string>> = {

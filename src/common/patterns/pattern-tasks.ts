@@ -1,5 +1,5 @@
 /** What the sandbox does with a client's regular expression. */
-import type { Task } from '../../common/platform/workers/sandbox.ts';
+import type { Task } from '../platform/workers/sandbox.ts';
 import { JavaPattern } from './java-pattern.ts';
 import { compileRe2, Re2Error } from './re2.ts';
 

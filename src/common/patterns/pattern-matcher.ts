@@ -1,5 +1,5 @@
 /** Compiles and matches clients' regular expressions in the sandbox, never on the event loop (ADR 0076). */
-import { type Sandbox, SandboxError } from '../../common/platform/workers/sandbox.ts';
+import { type Sandbox, SandboxError } from '../platform/workers/sandbox.ts';
 import { matchTexts, type PatternSyntax } from './pattern-tasks.ts';
 import { Re2Error } from './re2.ts';
 

@@ -5,7 +5,7 @@
 import { createPrivateKey } from 'node:crypto';
 import jks from 'jks-js';
 import forge from 'node-forge';
-import { ConfigError } from '../../../common/config/config-error.ts';
+import { ConfigError } from '../config/config-error.ts';
 
 /** The contents of a store, in PEM. */
 export interface StoreEntries {

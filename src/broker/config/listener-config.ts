@@ -1,16 +1,16 @@
-import { ConfigError } from '../../../common/config/config-error.ts';
-import type { QuorumConfig } from '../quorum-config.ts';
-import { saslConfig } from '../security/sasl-config.ts';
-import type { Settings } from '../settings.ts';
-import { splitList } from '../value.ts';
-import type { SecurityProtocol } from './listeners.ts';
-import {
-  checkDistinctPorts,
-  type Endpoint,
-  type ListenerConfig,
-  parseEndpoints,
-  parseProtocolMap,
-} from './listeners.ts';
+import { ConfigError } from '../../common/config/config-error.ts';
+import type { SecurityProtocol } from '../../common/config/listeners.ts';
+import { checkDistinctPorts, type Endpoint, parseEndpoints, parseProtocolMap } from '../../common/config/listeners.ts';
+import type { Settings } from '../../common/config/settings.ts';
+import { splitList } from '../../common/config/value.ts';
+import type { QuorumConfig } from './quorum-config.ts';
+import { type SaslConfig, saslConfig } from './security/sasl-config.ts';
+
+export interface ListenerConfig extends Endpoint {
+  readonly securityProtocol: SecurityProtocol;
+  /** Set for SASL_PLAINTEXT and SASL_SSL. */
+  readonly sasl?: SaslConfig;
+}
 
 interface Listeners {
   readonly listeners: readonly ListenerConfig[];

@@ -1,7 +1,7 @@
 /** Parses configuration values, with the rules and messages of Kafka's `ConfigDef`. */
 
-import { InvalidValueError } from '../../common/config/config-error.ts';
 import type { ConfigKey, ConfigType } from './catalogue/key.ts';
+import { InvalidValueError } from './config-error.ts';
 import { ruleOf } from './value-rules.ts';
 
 export type ConfigValue = boolean | number | string | readonly string[] | null;

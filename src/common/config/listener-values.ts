@@ -1,6 +1,6 @@
 /** Listener-specific values: `listener.name.<listener>.<key>` wins over `<key>`. */
-import { findBrokerKey, type Settings } from '../settings.ts';
-import { type ConfigValue, parseValue } from '../value.ts';
+import { findBrokerKey, type Settings } from './settings.ts';
+import { type ConfigValue, parseValue } from './value.ts';
 
 /** Kafka uses the listener's name in lower case. */
 export function listenerPrefix(listener: string): string {

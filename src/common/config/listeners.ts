@@ -1,6 +1,5 @@
 /** Parses lists of listeners, `NAME://host:port,…`, and the map from names to protocols. */
-import { ConfigError } from '../../../common/config/config-error.ts';
-import type { SaslConfig } from '../security/sasl-config.ts';
+import { ConfigError } from './config-error.ts';
 
 export const SECURITY_PROTOCOLS = ['PLAINTEXT', 'SSL', 'SASL_PLAINTEXT', 'SASL_SSL'] as const;
 export type SecurityProtocol = (typeof SECURITY_PROTOCOLS)[number];
@@ -12,12 +11,6 @@ export interface Endpoint {
   readonly host: string;
   /** 0 picks a free port. In advertised listeners it means the port that was bound. */
   readonly port: number;
-}
-
-export interface ListenerConfig extends Endpoint {
-  readonly securityProtocol: SecurityProtocol;
-  /** Set for SASL_PLAINTEXT and SASL_SSL. */
-  readonly sasl?: SaslConfig;
 }
 
 const ENDPOINT = /^(.*):\/\/\[?([0-9a-zA-Z\-%._:]*)\]?:(-?[0-9]+)$/;

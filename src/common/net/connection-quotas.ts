@@ -1,10 +1,10 @@
 /** Decides which new connections are served, and when. Corresponds to Kafka's `ConnectionQuotas` (KIP-402, KIP-612). */
 
-import { FairPool } from '../../common/collections/fair-pool.ts';
-import { SampledRate, type Windows } from '../../common/collections/sampled-rate.ts';
-import { isForNodes, type ListenerConfig } from '../../common/net/connection.ts';
-import type { Clock, Timer } from '../../common/platform/clock.ts';
-import { networkOf } from '../../common/platform/network/ip-address.ts';
+import { FairPool } from '../collections/fair-pool.ts';
+import { SampledRate, type Windows } from '../collections/sampled-rate.ts';
+import type { Clock, Timer } from '../platform/clock.ts';
+import { networkOf } from '../platform/network/ip-address.ts';
+import { isForNodes, type ListenerConfig } from './connection.ts';
 import { type ConnectionLimits, defaultNetLimits } from './limits.ts';
 
 /** A connection that the operating system has accepted, and that is not read yet. */

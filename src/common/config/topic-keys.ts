@@ -1,0 +1,33 @@
+/** Looks up topic configs in the catalogue. */
+import { KafkaError } from '../../../protocol/errors.ts';
+import { didYouMean } from '../collections/closest-name.ts';
+import type { ConfigKey } from './catalogue/key.ts';
+import { topicKeys } from './catalogue/topic.ts';
+
+const catalogue: ReadonlyMap<string, ConfigKey> = new Map(Object.entries(topicKeys));
+
+const MS_PER_UNIT: readonly (readonly [suffix: string, ms: number])[] = [
+  ['.hours', 3_600_000],
+  ['.minutes', 60_000],
+];
+
+export function findTopicKey(name: string): ConfigKey | undefined {
+  return catalogue.get(name);
+}
+
+/** As `validateTopicConfigs`, with a suggestion after Kafka's message. */
+export function refuseUnknownTopicConfigs(configs: object = {}): void {
+  const unknown = Object.keys(configs).find((name) => !catalogue.has(name));
+  if (unknown === undefined) return;
+  throw new KafkaError(
+    'INVALID_CONFIG',
+    `Unknown topic config name: ${unknown}.${didYouMean(unknown, [...catalogue.keys()])}`,
+  );
+}
+
+/** Converts the value of a key that counts hours or minutes. A negative one means no limit. */
+export function inMilliseconds(name: string, text: string): string {
+  const unit = MS_PER_UNIT.find(([suffix]) => name.endsWith(suffix));
+  if (unit === undefined) return text;
+  return text.startsWith('-') ? '-1' : String(Number(text) * unit[1]);
+}

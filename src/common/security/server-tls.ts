@@ -1,0 +1,58 @@
+/** Loads and checks the TLS settings of a Kafka or HTTPS listener. */
+import { ConfigError } from '../config/config-error.ts';
+import { listenerPrefix } from '../config/listener-values.ts';
+import type { Logger } from '../platform/logging/logger.ts';
+import { oldCertificates } from '../platform/network/certificate-rules.ts';
+import type { ListenerTls } from '../platform/network/tls-front.ts';
+import { checkTls } from '../platform/network/tls-front.ts';
+import { negotiated } from './client-tls.ts';
+import { PEM_CERTIFICATE, tlsIdentity, trustedCertificates } from './keystore.ts';
+import type { SslConfig } from './ssl-config.ts';
+import { SslPrincipalMapper } from './ssl-principal-mapper.ts';
+
+/** Rejects with `ConfigError`. */
+export async function listenerTls(name: string, ssl: SslConfig): Promise<ListenerTls> {
+  const ca = await trustedCertificates(ssl);
+  const prefix = listenerPrefix(name);
+  if (ca === null && ssl.clientAuth !== 'none') {
+    throw new ConfigError(
+      `The listener ${name} asks for client certificates (ssl.client.auth=${ssl.clientAuth}) but has no truststore, so a certificate of any ` +
+        `public CA would authenticate. Set ${prefix}ssl.truststore.location to your CA, or ${prefix}ssl.client.auth=none.`,
+    );
+  }
+  const tls: ListenerTls = {
+    ...(await tlsIdentity(ssl)),
+    ...(ca === null ? {} : { ca: [...ca] }),
+    ...negotiated(ssl),
+    clientAuth: ssl.clientAuth,
+  };
+  try {
+    checkTls(tls);
+  } catch (cause) {
+    throw new ConfigError(`${ssl.prefix}ssl.…: TLS cannot be set up with these: ${String(cause)}.`, { cause });
+  }
+  return tls;
+}
+
+/** Names certificates that Java clients accept and many others refuse. */
+export function warnOfOldCertificates(logger: Logger, listener: string, { cert, ca = [] }: ListenerTls): void {
+  const old = oldCertificates([...(cert.match(PEM_CERTIFICATE) ?? []), ...ca]);
+  if (old.length === 0) return;
+  logger.warn(
+    { listener },
+    `old certificates on ${listener}: ${old.join('; ')}. Java clients accept this. Others refuse it (librdkafka, Python, ` +
+      'Node, browsers): issue new ones with SHA-256 and RSA keys of 2048 bits',
+  );
+}
+
+/** Throws `ConfigError`. */
+export function principalMapper({ principalMappingRules, prefix }: SslConfig): SslPrincipalMapper {
+  try {
+    return new SslPrincipalMapper(principalMappingRules);
+  } catch (cause) {
+    throw new ConfigError(
+      `${prefix}ssl.principal.mapping.rules=${principalMappingRules} cannot be read: ${String(cause)}.`,
+      { cause },
+    );
+  }
+}
