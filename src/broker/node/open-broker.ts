@@ -1,0 +1,259 @@
+/**
+ * Assembles and starts a broker. Order of a start: bind the sockets, so that port 0 is known; open the metadata log and
+ * the logs; replicas follow the image; register and unfence the broker; answer requests. Requests that arrive earlier
+ * wait in order.
+ */
+
+import { ConfigError } from '../../common/config/config-error.ts';
+import type { Clock } from '../../common/platform/clock.ts';
+import type { Tracing } from '../../common/platform/tracing.ts';
+import { hasRemoteStorage } from '../config/tiered-storage.ts';
+import type { Coordinators } from '../coordinator/coordinators.ts';
+import type { ListenerConfigChanges } from '../handlers/context.ts';
+import { excerptsBy } from '../log/excerpt.ts';
+import { FetchMemory } from '../replication/fetch-memory.ts';
+import { FetchSessionCache } from '../replication/fetch-session.ts';
+import { ParkedRequests } from '../replication/parked-requests.ts';
+import type { ReplicaManager } from '../replication/replica-manager.ts';
+import { watchAutoBalance } from './balancing/watch.ts';
+import { BrokerMetadata } from './broker-metadata.ts';
+import { ConfigFollowers } from './config/config-followers.ts';
+import { remoteMetadataTopic } from './config/coordinator-topics.ts';
+import { idleWarnings } from './config/idle-warnings.ts';
+import { advertisedEndpoints } from './config/listeners.ts';
+import { connectionLimits } from './config/settings.ts';
+import { LocalClients } from './local-clients.ts';
+import { ClientMetrics } from './metrics/client-metrics.ts';
+import { openCoordinators } from './open-coordinators.ts';
+import { brokerLife, type ClusterMember } from './open-metadata.ts';
+import { type NodeOptions, type OpenNode, openNode, STOP_GRACE_MS } from './open-node.ts';
+import { openShares } from './open-shares.ts';
+import { openStorage } from './open-storage.ts';
+import { followMetadata, openTier, type TierFactory } from './open-tier.ts';
+import { BrokerClient } from './peers/broker-client.ts';
+import type { BrokerPorts } from './ports.ts';
+import { ProducerIds } from './producer-ids.ts';
+import { openFetchers } from './replica-fetchers.ts';
+import { DeferredDispatcher } from './requests/deferred-dispatcher.ts';
+import type { Interceptor } from './requests/dispatcher.ts';
+import { brokerApis, type NodeApis } from './requests/node-apis.ts';
+import type { RunningParts } from './running-parts.ts';
+import { TopicCreation } from './topic-creation.ts';
+
+export interface BrokerOptions extends NodeOptions {
+  /** Called for every client request before it is served, for faults in tests. */
+  readonly intercept?: Interceptor | undefined;
+  /** Receives spans from clients in this process. */
+  readonly tracing?: Tracing | undefined;
+  /** For simulations, which have their own store, and cannot wait for a module to load. */
+  readonly makeTier?: TierFactory | undefined;
+}
+
+export type OpenBroker = Awaited<ReturnType<typeof openBroker>>;
+type Parts = Awaited<ReturnType<typeof openParts>>;
+
+/** Resolves when the broker serves requests. `running` stops what was started, in reverse order. */
+export async function openBroker({ intercept, tracing, makeTier, ...options }: BrokerOptions, running: RunningParts) {
+  if (!options.config.roles.broker) throw new ConfigError('process.roles must include broker here.');
+  const node = await openNode(options, running);
+  const parts = await openParts(node, makeTier, running);
+  const apis = await brokerApis(parts, node, intercept);
+  await register(node, parts, running);
+  await applyMetadata(node, parts, running);
+  const fetchers = openFetchers(node.ports, parts);
+  running.add('fetchers', () => fetchers.close());
+  parts.configFollowers.add({ check: async () => {}, altered: () => fetchers.resize() });
+  const localClients = openLocalClients(node.ports, parts, apis, tracing);
+  running.add('clients', () => stopClients(node, parts, localClients));
+  running.add('leadership of partitions', () => handOverLeadership(parts, fetchers));
+  await node.unlessAborted(parts.life.unfence());
+  startServing(node, parts, apis);
+  await watchAutoBalance(node.ports, parts.metadata, parts.configFollowers, running);
+  return { node, parts, apis, localClients, running, readyMs: node.ports.clock.monotonic() - node.startedMs };
+}
+
+/** Opens everything that request handlers use. */
+async function openParts(node: OpenNode, makeTier: TierFactory | undefined, running: RunningParts) {
+  const { ports, channel } = node;
+  const { config, view, clock, random } = ports;
+  const { metadata } = node.parts;
+  const image = () => metadata.image();
+  const member = { metadata, channel, life: brokerLife(ports, metadata, channel) };
+  const storage = await openStorage(ports, member, node.failedDirs, running);
+  const { replicas } = storage;
+  const waiters = openWaiters(clock, replicas);
+  const peers = openPeers(ports, member, running);
+  const coordinating = openCoordinators(ports, metadata, replicas, {
+    ...peers,
+    createInternalTopic: (name): Promise<void> => topics.ensureInternal(name),
+  });
+  const configFollowers = openConfigFollowers(node);
+  const topics = openTopicCreation(ports, member, coordinating.coordinators);
+  const fetchMemory = new FetchMemory(config.samsaFetchMaxInFlightBytes);
+  const shared = { replicas, topics, fetchMemory, brokerClient: peers.brokerClient, parked: waiters.parked };
+  const shares = openShares(ports, { ...shared, image, persister: coordinating.persister });
+  const tier = await openTier(ports, { ...shared, metadata, channel }, makeTier);
+  if (tier !== null) running.add('tiered storage', () => tier.close());
+  const logger = ports.loggers.named('samsa.broker');
+  return {
+    ...node.parts,
+    ...member,
+    ...storage,
+    ...waiters,
+    ...peers,
+    ...coordinating,
+    configFollowers,
+    topics,
+    fetchMemory,
+    shares,
+    tier,
+    authorizer: node.authorizer(image),
+    checkListenerConfigs: (changes: ListenerConfigChanges) => configFollowers.check(view.settingsAfter(changes)),
+    fetchSessions: new FetchSessionCache({ slots: config.maxIncrementalFetchSessionCacheSlots, clock, random }),
+    clientMetrics: new ClientMetrics({ clock, random, image, maxBytes: config.telemetryMaxBytes, logger }),
+    advertisedListeners: advertisedEndpoints(config, node.boundListeners),
+  };
+}
+
+/** The requests and callbacks that wait for a partition to change. */
+function openWaiters(clock: Clock, replicas: ReplicaManager) {
+  const parked = new ParkedRequests(clock);
+  const changeListeners = new Set<() => void>();
+  const notifyChange = (): void => {
+    for (const callback of changeListeners) callback();
+  };
+  replicas.onPartitionChange(({ name }) => {
+    parked.checkAndComplete(name);
+    notifyChange();
+  });
+  return { parked, changeListeners, notifyChange };
+}
+
+/** Clients for requests to the controller and to brokers, including this one. */
+function openPeers(ports: BrokerPorts, { metadata, channel, life }: ClusterMember, running: RunningParts) {
+  const producerIds = new ProducerIds(channel, ports.config.nodeId, () => life.epoch);
+  const ownDispatcher = new DeferredDispatcher();
+  const brokerClient = new BrokerClient(
+    ports,
+    () => metadata.image(),
+    (...request) => ownDispatcher.dispatch(...request),
+  );
+  running.add('connections to brokers', () => brokerClient.close());
+  return { producerIds, ownDispatcher, brokerClient };
+}
+
+function openConfigFollowers({ tls, sockets }: OpenNode): ConfigFollowers {
+  const configFollowers = new ConfigFollowers();
+  if (tls !== null) {
+    configFollowers.add({
+      check: (settings) => tls.validate(settings),
+      altered: (settings) => void tls.reload(settings, (listener, changed) => sockets.updateTls(listener, changed)),
+    });
+  }
+  return configFollowers;
+}
+
+function openTopicCreation(
+  { config, clock, loggers }: BrokerPorts,
+  { metadata, channel }: ClusterMember,
+  coordinators: Coordinators,
+): TopicCreation {
+  return new TopicCreation({
+    clock,
+    coordinators,
+    controller: channel,
+    otherTopics: hasRemoteStorage(config) ? [remoteMetadataTopic(config)] : [],
+    logger: loggers.named('samsa.broker'),
+    image: () => metadata.image(),
+    applied: (isAwaited) => metadata.applied(isAwaited),
+  });
+}
+
+async function register({ unlessAborted }: OpenNode, parts: Parts, running: RunningParts): Promise<void> {
+  const { config, life, logs, advertisedListeners: endpoints, onlineDirs: logDirs } = parts;
+  running.add('registration', () => life.shutDown());
+  const identity = { endpoints, rack: config.brokerRack, logDirs, haveLostRecords: logs.haveLostRecords };
+  await unlessAborted(life.register(identity));
+}
+
+/**
+ * Makes replicas, coordinators and configs follow the metadata. Call it after registration: only then does the metadata
+ * say that this broker leads nothing. Before, it would write in a leader epoch of its previous run, whose records other
+ * replicas may have.
+ */
+async function applyMetadata({ ports, sockets }: OpenNode, parts: Parts, running: RunningParts): Promise<void> {
+  const { config, view, loggers, metadata, replicas, coordinators, logs } = parts;
+  const warnOfIdle = idleWarnings(loggers.named('samsa.broker'));
+  const brokerMetadata = new BrokerMetadata({
+    replicas,
+    coordinators,
+    nodeId: config.nodeId,
+    onBrokerConfigs: () => {
+      sockets.updateLimits(connectionLimits(view.current()));
+      parts.configFollowers.altered(view.current().settings);
+      void ports.nodeConnections.reload();
+      warnOfIdle(view.alteredKeys());
+    },
+    onTopicConfigs: (topics) => {
+      for (const { name: topic, partitions } of topics) {
+        const config = view.logConfig(topic);
+        for (const partition of partitions.keys()) logs.get({ topic, partition })?.updateConfig(config);
+      }
+    },
+  });
+  running.add('coordinators', () => {
+    for (const { coordinator } of coordinators.all) coordinator.shutdown();
+  });
+  running.add('share partitions', () => parts.shares.stop());
+  await metadata.addListener(async (image, delta) => {
+    await brokerMetadata.apply(image, delta);
+    followMetadata(parts.tier, delta, ports);
+    parts.notifyChange();
+  });
+}
+
+function openLocalClients(
+  { config, clock, random, network, scheduler, executor }: BrokerPorts,
+  { advertisedListeners, brokerClient }: Parts,
+  apis: NodeApis,
+  tracing: Tracing | undefined,
+): LocalClients {
+  const ports = { clock, random, network, scheduler, tracing, excerpt: excerptsBy(executor) };
+  return new LocalClients({ ...ports, serve: apis.serveKnown, config, advertisedListeners, brokerClient });
+}
+
+function startServing({ clientDispatcher }: OpenNode, parts: Parts, apis: NodeApis): void {
+  parts.logDirs.registered();
+  parts.moves.resume();
+  parts.tier?.start();
+  clientDispatcher.start(apis.serve);
+  parts.ownDispatcher.start(apis.serveBroker);
+}
+
+function stopClients(node: OpenNode, parts: Parts, localClients: LocalClients): Promise<unknown> {
+  const { sockets, boundListeners, clientDispatcher } = node;
+  const names = boundListeners.flatMap(({ name }) =>
+    parts.config.controllerListenerNames.includes(name) ? [] : [name],
+  );
+  const stopped = Promise.all([
+    sockets.stop(clientDispatcher.isReady ? STOP_GRACE_MS : 0, names),
+    localClients.close(),
+  ]);
+  // Waiting requests are answered now. Running ones are completed by their handlers.
+  parts.parked.close();
+  for (const { coordinator } of parts.coordinators.all) coordinator.sendWaitersAway();
+  parts.stopAskingCoordinators();
+  return stopped;
+}
+
+/**
+ * Other brokers must learn who leads instead of this one, and confirm it. Until then clients are answered, and until
+ * this broker has left the ISR of a partition, its leader waits for what is fetched here. Alone, this broker leads
+ * until the last answer.
+ */
+async function handOverLeadership({ config, metadata, life }: Parts, fetchers: { leave(): void }): Promise<void> {
+  fetchers.leave();
+  metadata.quorum.leave();
+  const others = [...metadata.image().brokers.values()].filter(({ id }) => id !== config.nodeId);
+  if (others.some(({ fenced }) => !fenced)) await life.shutDown();
+}
