@@ -1,7 +1,9 @@
 /** `samsa start --test`: runs a broker in memory that tests in any language control over HTTP. */
+
 import { resolve } from 'node:path';
 import type { BrokerConfig } from '../broker/config/broker-config.ts';
 import { Broker } from '../broker/node/broker.ts';
+import { createFacade } from '../broker/node/create-facade.ts';
 import { AdjustableClock } from '../common/platform/adjustable-clock.ts';
 import { MemoryFileSystem } from '../common/platform/files/memory-file-system.ts';
 import type { Logger } from '../common/platform/logging/logger.ts';
@@ -68,7 +70,7 @@ export async function runForTests(config: BrokerConfig, logger: Logger, onFatal:
     async startHttp() {
       const http: HttpServer = await HttpServer.start({
         config,
-        broker,
+        broker: createFacade(broker, config),
         tracing,
         clock,
         logger: broker.loggerNamed('samsa.http'),

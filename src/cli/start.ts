@@ -165,9 +165,10 @@ async function runNode(
     async startHttp() {
       const { loadHttpServer } = await import('../services/http/server/load.ts');
       const HttpServer = await loadHttpServer();
+      const { createFacade } = await import('../broker/node/create-facade.ts');
       return HttpServer.start({
         config,
-        broker,
+        broker: createFacade(broker, config),
         tracing,
         logger: broker.loggerNamed('samsa.http'),
       });

@@ -36,6 +36,7 @@ export async function serveHttpLazily(options: ServeHttpOptions): Promise<Served
 async function start({ config, broker, ...ports }: ServeHttpOptions): Promise<HttpServer> {
   const { loadHttpServer } = await import('../services/http/server/load.ts');
   const HttpServer = await loadHttpServer();
+  const { createFacade } = await import('../broker/node/create-facade.ts');
   const [logger, tracing] = [broker.loggerNamed('samsa.http'), await openTelemetry()];
-  return HttpServer.start({ config, broker, logger, tracing, ...ports });
+  return HttpServer.start({ config, broker: createFacade(broker, config), logger, tracing, ...ports });
 }

@@ -7,7 +7,7 @@ import {
   ResourceType,
   topicForbidden,
 } from '../../../protocol/acls.ts';
-import type { Broker } from '../../broker/node/broker.ts';
+import type { NodeFacade } from '../../broker/node/facade.ts';
 import { javaAddress } from '../../common/platform/network/ip-address.ts';
 import type { HttpContext } from './context.ts';
 
@@ -18,7 +18,7 @@ import type { HttpContext } from './context.ts';
 export function checkMayDescribeCluster(
   request: FastifyRequest,
   context: Pick<HttpContext, 'loginOf'>,
-  broker: Pick<Broker, 'authorizer' | 'audit'>,
+  broker: Pick<NodeFacade, 'authorize'>,
 ): void {
   checkMayDoToCluster(request, context, broker, AclOperation.DESCRIBE);
 }
@@ -27,7 +27,7 @@ export function checkMayDescribeCluster(
 export function checkMayDoToCluster(
   request: FastifyRequest,
   context: Pick<HttpContext, 'loginOf'>,
-  broker: Pick<Broker, 'authorizer' | 'audit'>,
+  broker: Pick<NodeFacade, 'authorize'>,
   operation: (typeof AclOperation)['DESCRIBE' | 'ALTER'],
 ): void {
   if (!isAllowed(request, context, broker, operation, ResourceType.CLUSTER, CLUSTER_NAME)) throw clusterForbidden();
@@ -37,7 +37,7 @@ export function checkMayDoToCluster(
 export function checkMayWriteTopic(
   request: FastifyRequest,
   context: Pick<HttpContext, 'loginOf'>,
-  broker: Pick<Broker, 'authorizer' | 'audit'>,
+  broker: Pick<NodeFacade, 'authorize'>,
   topic: string,
 ): void {
   if (!isAllowed(request, context, broker, AclOperation.WRITE, ResourceType.TOPIC, topic)) throw topicForbidden(topic);
@@ -47,7 +47,7 @@ export function checkMayWriteTopic(
 export function checkMayRead(
   request: FastifyRequest,
   context: Pick<HttpContext, 'loginOf'>,
-  broker: Pick<Broker, 'authorizer' | 'audit'>,
+  broker: Pick<NodeFacade, 'authorize'>,
   type: 'TOPIC' | 'GROUP',
   name: string,
 ): void {
@@ -58,15 +58,12 @@ export function checkMayRead(
 function isAllowed(
   request: FastifyRequest,
   context: Pick<HttpContext, 'loginOf'>,
-  { authorizer, audit }: Pick<Broker, 'authorizer' | 'audit'>,
+  broker: Pick<NodeFacade, 'authorize'>,
   operation: number,
   resourceType: number,
   name: string,
 ): boolean {
   const host = javaAddress(request.socket.remoteAddress ?? '');
   const requester = { principal: context.loginOf(request).principal, host };
-  const decision = authorizer?.decide(requester, operation, resourceType, name);
-  if (decision === undefined || decision.isAllowed) return true;
-  audit?.refusedRoute(`${request.method} ${request.routeOptions.url}`, requester, decision);
-  return false;
+  return broker.authorize(`${request.method} ${request.routeOptions.url}`, requester, operation, resourceType, name);
 }

@@ -1,5 +1,5 @@
 import type { FastifyRequest } from 'fastify';
-import type { BrokerConfig } from '../../broker/config/broker-config.ts';
+import type { ServiceConfig } from '../../broker/node/facade.ts';
 import type { LocalClient } from '../../client/local/local-client.ts';
 import type { Scheduler } from '../../common/async/scheduler.ts';
 import type { SystemTopics } from '../../common/config/system-topics.ts';
@@ -18,7 +18,7 @@ import type { Origins } from './server/origins.ts';
 
 /** The services that routes use. */
 export interface HttpContext {
-  readonly config: BrokerConfig;
+  readonly config: ServiceConfig;
   readonly clock: Clock;
   readonly scheduler: Scheduler;
   readonly executor: Executor;

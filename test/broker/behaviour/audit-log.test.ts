@@ -2,6 +2,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { AclOperation, AclPermission, PatternType, ResourceType } from '../../../protocol/acls.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import { loadBrokerConfig } from '../../../src/broker/config/load-broker-config.ts';
+import { createFacade } from '../../../src/broker/node/create-facade.ts';
 import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
 import { HttpServer } from '../../../src/services/http/server/http-server.ts';
 import * as api from '../../support/apis.ts';
@@ -92,7 +93,8 @@ it('a refusal of a route that sends no Kafka request is logged', async () => {
   const lines: string[] = [];
   const { broker } = await startTestBroker(WITH_ACLS, undefined, lines);
   const set = Object.entries({ ...WITH_ACLS, 'http.listeners': 'http://127.0.0.1:0' }).map((pair) => pair.join('='));
-  const http = await HttpServer.start({ config: loadBrokerConfig({ set }).config, broker, logger: silentLogger });
+  const { config } = loadBrokerConfig({ set });
+  const http = await HttpServer.start({ config, broker: createFacade(broker, config), logger: silentLogger });
   onTestFinished(() => http.stop());
   expect((await fetch(`http://127.0.0.1:${http.listeners[0]!.port}/metrics`)).status).toBe(403);
   expect(lines.join('\n')).toContain(

@@ -3,6 +3,7 @@
  * directory and free ports. Nodes of the clusters run alone: of the quorum's voters only the node itself is named. And those of
  * deploy/compose.yaml, and of other images, with the command of Samsa's Dockerfile.
  */
+
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -11,6 +12,7 @@ import { parse } from 'yaml';
 import { startArguments } from '../../../deploy/image/container.mjs';
 import { loadBrokerConfig } from '../../../src/broker/config/load-broker-config.ts';
 import { Broker } from '../../../src/broker/node/broker.ts';
+import { createFacade } from '../../../src/broker/node/create-facade.ts';
 import { BrokerConnection } from '../../../src/client/broker-connection.ts';
 import type { SaslCredentials } from '../../../src/client/client-config.ts';
 import { Settings } from '../../../src/common/config/settings.ts';
@@ -252,7 +254,7 @@ test.each(['broker', 'with-logins'])(
     const { config } = loadBrokerConfig({ defaults, set: [`log.dirs=${root}`], env: Object.fromEntries(here) });
     const broker = await Broker.start({ config, logger: silentLogger });
     onTestFinished(() => broker.stop());
-    const http = await HttpServer.start({ config, broker, logger: silentLogger });
+    const http = await HttpServer.start({ config, broker: createFacade(broker, config), logger: silentLogger });
     onTestFinished(() => http.stop());
     const { port } = broker.boundListeners.find((listener) => listener.name === 'HOST')!;
     const status = async (path: string, headers = {}) =>

@@ -7,6 +7,7 @@ import { ErrorCode } from '../../../protocol/errors.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import { loadBrokerConfig } from '../../../src/broker/config/load-broker-config.ts';
 import { Broker } from '../../../src/broker/node/broker.ts';
+import { createFacade } from '../../../src/broker/node/create-facade.ts';
 import { urlOf } from '../../../src/common/net/address.ts';
 import type { FileSystem } from '../../../src/common/platform/files/file-system.ts';
 import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
@@ -101,7 +102,7 @@ describe('a disk that runs full', () => {
     const fs = new MemoryFileSystem();
     fs.capacityBytes = 40 * MIB;
     const { client, broker, config } = await start(fs, { 'http.listeners': 'http://127.0.0.1:0' });
-    const http = await HttpServer.start({ config, broker, logger: silentLogger });
+    const http = await HttpServer.start({ config, broker: createFacade(broker, config), logger: silentLogger });
     onTestFinished(() => http.stop());
     const health = async () => {
       const response = await fetch(`${urlOf(http.listeners[0]!)}/health`);

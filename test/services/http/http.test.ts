@@ -11,6 +11,7 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { WebSocket } from 'ws';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { loadBrokerConfig } from '../../../src/broker/config/load-broker-config.ts';
+import { createFacade } from '../../../src/broker/node/create-facade.ts';
 import { type Logger, silentLogger } from '../../../src/common/platform/logging/logger.ts';
 import { HttpServer } from '../../../src/services/http/server/http-server.ts';
 import { HttpListenError } from '../../../src/services/http/server/listen.ts';
@@ -337,7 +338,7 @@ describe('the server', () => {
     const { port } = rival.address() as { port: number };
     const { broker } = await startTestBroker();
     const { config } = loadBrokerConfig({ set: [`http.listeners=http://127.0.0.1:${port}`] });
-    const starting = HttpServer.start({ config, broker, logger: silentLogger });
+    const starting = HttpServer.start({ config, broker: createFacade(broker, config), logger: silentLogger });
     await expect(starting).rejects.toThrow(HttpListenError);
     await expect(starting).rejects.toThrow(`http://127.0.0.1:${port}: the port is in use`);
     rival.close();

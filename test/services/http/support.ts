@@ -1,7 +1,8 @@
 import { onTestFinished } from 'vitest';
 import { createPartitionsRequest, createPartitionsResponse } from '../../../protocol/schema/37-create-partitions.ts';
 import { loadBrokerConfig } from '../../../src/broker/config/load-broker-config.ts';
-import type { Broker } from '../../../src/broker/node/broker.ts';
+import { createFacade } from '../../../src/broker/node/create-facade.ts';
+import type { BrokerFacade } from '../../../src/broker/node/facade.ts';
 import type { LocalClient } from '../../../src/client/local/local-client.ts';
 import type { Clock } from '../../../src/common/platform/clock.ts';
 import { type Logger, silentLogger } from '../../../src/common/platform/logging/logger.ts';
@@ -70,7 +71,10 @@ export async function startHttp(
   });
   const http = await HttpServer.start({
     config,
-    broker: withClients(broker.broker, onFetched === undefined ? onClient : (client) => watch(client, onFetched)),
+    broker: withClients(
+      createFacade(broker.broker, config),
+      onFetched === undefined ? onClient : (client) => watch(client, onFetched),
+    ),
     ...(clock === undefined ? {} : { clock }),
     logger,
     tracing,
@@ -108,25 +112,10 @@ export async function metric({ url }: Pick<TestHttp, 'url'>, name: string): Prom
   return Number(new RegExp(`^${name} (.*)$`, 'm').exec(text)?.[1]);
 }
 
-function withClients(broker: Broker, onClient: (client: LocalClient) => void = () => {}) {
+function withClients(broker: BrokerFacade, onClient: (client: LocalClient) => void = () => {}): BrokerFacade {
   return {
-    settings: broker.settings,
-    credentials: broker.credentials,
-    authorizer: broker.authorizer,
-    audit: broker.audit,
-    quotas: broker.quotas,
-    certificates: broker.certificates,
-    onConfigs: (follower: Parameters<Broker['onConfigs']>[0]) => broker.onConfigs(follower),
-    metrics: () => broker.metrics(),
-    problems: () => broker.problems(),
-    watchActivity: () => broker.watchActivity(),
-    report: (...report: Parameters<Broker['report']>) => broker.report(...report),
-    advertisedListeners: broker.advertisedListeners,
-    scheduler: broker.scheduler,
-    executor: broker.executor,
-    sandbox: broker.sandbox,
-    clusterId: broker.clusterId,
-    localClient(options: Parameters<Broker['localClient']>[0]) {
+    ...broker,
+    localClient(options) {
       const client = broker.localClient(options);
       onClient(client);
       return client;

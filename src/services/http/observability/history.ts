@@ -1,5 +1,5 @@
 /** The broker's work during the last hour, for plots. */
-import type { Activity } from '../../../broker/node/metrics/activity.ts';
+import type { Activity } from '../../../broker/node/facade.ts';
 import type { Clock, Timer } from '../../../common/platform/clock.ts';
 import type { history as historySchema } from '../open-api/broker.ts';
 import type { FromSchema } from '../open-api/from-schema.ts';

@@ -1,4 +1,4 @@
-import type { Broker } from '../../../broker/node/broker.ts';
+import type { QuotaUsage } from '../../../broker/node/facade.ts';
 import type { throttledClient } from '../open-api/cluster.ts';
 import type { FromSchema } from '../open-api/from-schema.ts';
 
@@ -10,9 +10,8 @@ const MAX_CLIENTS = 30;
 const MAX_NAME_CHARS = 64;
 
 /** The clients that this broker has throttled in the last windows, those that wait longest first. */
-export function throttledClients(quotas: Broker['quotas']): FromSchema<typeof throttledClient>[] {
-  return quotas
-    .usage()
+export function throttledClients(usage: readonly QuotaUsage[]): FromSchema<typeof throttledClient>[] {
+  return usage
     .filter(({ throttleMs }) => throttleMs > 0)
     .sort((a, b) => b.throttleMs - a.throttleMs)
     .slice(0, MAX_CLIENTS)

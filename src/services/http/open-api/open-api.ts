@@ -1,7 +1,8 @@
 /** The OpenAPI 3.1 document, generated from the schemas of the routes, and a page that shows it. */
+
 import Fastify, { type FastifyInstance, type RouteOptions } from 'fastify';
 import packageJson from '../../../../package.json' with { type: 'json' };
-import type { BrokerConfig } from '../../../broker/config/broker-config.ts';
+import type { ServiceConfig } from '../../../broker/node/facade.ts';
 import { WITHOUT_COMPILERS } from '../schemas.ts';
 import { apiPage, type Document } from './api-page.ts';
 
@@ -18,7 +19,7 @@ const BEARER = {
  * Call it before the routes are registered, since it watches them. Call the returned function after them, to add the
  * document's own routes. The generator is loaded when the document is first read.
  */
-export function openApi(app: FastifyInstance, config: Pick<BrokerConfig, 'roles' | 'httpAuthentication'>): () => void {
+export function openApi(app: FastifyInstance, config: Pick<ServiceConfig, 'roles' | 'httpAuthentication'>): () => void {
   const routes: RouteOptions[] = [];
   app.addHook('onRoute', (route) => void routes.push(route));
   return () => {
@@ -42,7 +43,7 @@ export function openApi(app: FastifyInstance, config: Pick<BrokerConfig, 'roles'
 /** The generator describes only routes that are added after it. So they are added again, to an app that serves nobody. */
 async function documentOf(
   routes: readonly RouteOptions[],
-  { roles, httpAuthentication }: Pick<BrokerConfig, 'roles' | 'httpAuthentication'>,
+  { roles, httpAuthentication }: Pick<ServiceConfig, 'roles' | 'httpAuthentication'>,
 ): Promise<Document> {
   const { default: swagger } = await import('@fastify/swagger');
   const needsLogin = httpAuthentication !== null;

@@ -1,7 +1,8 @@
 /** This broker: its addresses and disks, and its work during the last hour. */
+
 import type { FastifyInstance } from 'fastify';
 import packageJson from '../../../../package.json' with { type: 'json' };
-import type { Broker } from '../../../broker/node/broker.ts';
+import type { BrokerFacade } from '../../../broker/node/facade.ts';
 import { errorOf } from '../../../client/errors.ts';
 import { describeLogDirs, isNearlyFull, type LogDir } from '../../../client/log-dirs.ts';
 import type { HttpEndpoint } from '../../../common/config/http-listeners.ts';
@@ -15,7 +16,7 @@ import type { FromSchema } from '../open-api/from-schema.ts';
 import { failures } from '../open-api/schemas.ts';
 
 export interface BrokerRouteOptions {
-  readonly broker: Pick<Broker, 'authorizer' | 'audit' | 'advertisedListeners' | 'clusterId'>;
+  readonly broker: Pick<BrokerFacade, 'authorize' | 'advertisedListeners' | 'clusterId' | 'levelsOfRelease'>;
   readonly history: History;
   readonly startedMs: number;
   /** The addresses of HTTP. Complete when requests arrive. */

@@ -1,6 +1,6 @@
 import type { FastifyInstance } from 'fastify';
 import { KafkaError } from '../../../../protocol/errors.ts';
-import type { Broker } from '../../../broker/node/broker.ts';
+import type { NodeFacade } from '../../../broker/node/facade.ts';
 import type { HttpContext } from '../context.ts';
 import { failures } from '../open-api/schemas.ts';
 
@@ -18,7 +18,7 @@ function statusSchema(description: string) {
 
 const runs = statusSchema('It does');
 
-export function healthRoutes(app: FastifyInstance, context: HttpContext, node: Pick<Broker, 'problems'>): void {
+export function healthRoutes(app: FastifyInstance, context: HttpContext, node: Pick<NodeFacade, 'problems'>): void {
   app.get(
     '/health',
     {

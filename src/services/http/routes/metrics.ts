@@ -1,5 +1,5 @@
 import type { FastifyInstance } from 'fastify';
-import type { Broker } from '../../../broker/node/broker.ts';
+import type { NodeFacade } from '../../../broker/node/facade.ts';
 import { checkMayDescribeCluster } from '../cluster-access.ts';
 import type { HttpContext } from '../context.ts';
 import { withExporterNames } from '../observability/exporter-names.ts';
@@ -12,7 +12,7 @@ import { failures } from '../open-api/schemas.ts';
 const CONTENT_TYPE = 'text/plain; version=0.0.4; charset=utf-8';
 
 export interface MetricsRouteOptions {
-  readonly broker: Pick<Broker, 'metrics' | 'authorizer' | 'audit'>;
+  readonly broker: Pick<NodeFacade, 'metrics' | 'authorize'>;
   readonly http: HttpMetrics;
 }
 

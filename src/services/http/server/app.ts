@@ -1,8 +1,9 @@
 /** Sets up Fastify for one listener: its connections and the routes. */
+
 import { STATUS_CODES } from 'node:http';
 import type { FastifyInstance } from 'fastify';
 import { KafkaError } from '../../../../protocol/errors.ts';
-import type { Broker } from '../../../broker/node/broker.ts';
+import type { NodeFacade } from '../../../broker/node/facade.ts';
 import type { HttpContext } from '../context.ts';
 import { acceptJsonOfCurl } from '../json-bodies.ts';
 import { openApi } from '../open-api/open-api.ts';
@@ -34,7 +35,7 @@ import { watchOtherProtocols } from './other-protocols.ts';
 import { watchPipelined } from './pipelined.ts';
 
 export interface AppOptions extends Omit<BaseAppOptions, 'refuse'> {
-  readonly broker: Pick<Broker, 'metrics' | 'problems' | 'authorizer' | 'audit'>;
+  readonly broker: Pick<NodeFacade, 'metrics' | 'problems' | 'authorize'>;
   readonly tests: TestControls | undefined;
   /** For an address of `schema.registry.listeners`. */
   readonly isOnlyRegistry: boolean;

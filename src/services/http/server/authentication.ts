@@ -3,12 +3,10 @@
  * ones are checked outside the event loop, do not use the shares of other requests, and get a delayed refusal, as on
  * the listeners. While too many logins of a network are pending, its credentials are not checked at all (ADR 0079).
  */
+
 import type { FastifyReply, FastifyRequest, onRequestHookHandler } from 'fastify';
 import { KafkaError } from '../../../../protocol/errors.ts';
-import type { BrokerConfig } from '../../../broker/config/broker-config.ts';
-import type { Broker } from '../../../broker/node/broker.ts';
-import { httpLogins } from '../../../broker/security/sasl/mechanisms.ts';
-import { MetadataCredentials } from '../../../broker/security/sasl/scram-credentials.ts';
+import type { NodeFacade, ServiceConfig } from '../../../broker/node/facade.ts';
 import { FairPool } from '../../../common/collections/fair-pool.ts';
 import { hostAndPort, isLoopback } from '../../../common/net/address.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
@@ -26,8 +24,8 @@ import type { FailedLogins } from '../observability/http-metrics.ts';
 import type { Https } from './https.ts';
 
 export interface AuthenticationOptions {
-  readonly config: BrokerConfig;
-  readonly broker: Pick<Broker, 'credentials'>;
+  readonly config: ServiceConfig;
+  readonly broker: Pick<NodeFacade, 'httpLogins'>;
   /** Null without `https://` listeners. */
   readonly https: Pick<Https, 'principalOf'> | null;
   readonly failures: FailedLogins;
@@ -72,9 +70,7 @@ export class Authentication {
 
   constructor({ config, broker, https, failures, clock, logger }: AuthenticationOptions) {
     const { httpAuthentication: asked, connectionFailedAuthenticationDelayMs } = config;
-    const { random } = broker.credentials;
-    const credentials = new MetadataCredentials(broker.credentials);
-    this.#schemes = asked === null ? null : httpLogins(asked.mechanisms, { credentials, clock, random, logger });
+    this.#schemes = broker.httpLogins({ clock, logger });
     this.#takesCertificates = asked === null || asked.takesCertificates;
     this.#https = https;
     this.#failures = failures;

@@ -1,5 +1,5 @@
 import type { FastifyRequest } from 'fastify';
-import type { Broker } from '../../../broker/node/broker.ts';
+import type { BrokerFacade } from '../../../broker/node/facade.ts';
 import type { LocalClient } from '../../../client/local/local-client.ts';
 import { type Principal, principalName } from '../../../common/security/principal.ts';
 import { MAX_UNFINISHED } from './pipelined.ts';
@@ -14,14 +14,14 @@ const MAX_CLIENTS = 2 * MAX_UNFINISHED;
 
 /** The local clients of each connection: one for every user. */
 export class Connections {
-  readonly #broker: Partial<Pick<Broker, 'localClient'>>;
+  readonly #broker: Pick<BrokerFacade, 'localClient'> | undefined;
   /** By principal, the least recently used first. */
   readonly #clients = new WeakMap<Socket, Map<string, LocalClient>>();
   readonly #maxRecordBytes: number;
   readonly #outliving = new Set<LocalClient>();
 
   /** @param maxRecordBytes `http.consume.max.record.bytes`: making JSON of a record holds the event loop */
-  constructor(broker: Partial<Pick<Broker, 'localClient'>>, maxRecordBytes: number) {
+  constructor(broker: Pick<BrokerFacade, 'localClient'> | undefined, maxRecordBytes: number) {
     this.#maxRecordBytes = maxRecordBytes;
     this.#broker = broker;
   }
@@ -44,7 +44,7 @@ export class Connections {
   /** Only for routes of brokers. The caller must close the client. */
   open({ remoteAddress = '127.0.0.1', remotePort = 0 }: Socket, principal: Principal): LocalClient {
     const client = { clientId: 'http', clientHost: remoteAddress, clientPort: remotePort };
-    return this.#broker.localClient!({ ...client, principal, maxRecordBytes: this.#maxRecordBytes });
+    return this.#broker!.localClient({ ...client, principal, maxRecordBytes: this.#maxRecordBytes });
   }
 
   clientOf(socket: Socket, principal: Principal): LocalClient {

@@ -7,13 +7,9 @@
 import { setMaxListeners } from 'node:events';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { KafkaError } from '../../../../protocol/errors.ts';
-import type { BrokerConfig } from '../../../broker/config/broker-config.ts';
-import { buildBrokerConfig } from '../../../broker/config/broker-config-builder.ts';
-import type { Broker } from '../../../broker/node/broker.ts';
-import { connectionLimits, quotaWindows } from '../../../broker/node/config/settings.ts';
+import type { BrokerFacade, NodeFacade, ServiceConfig } from '../../../broker/node/facade.ts';
 import { poolClient } from '../../../common/collections/fair-pool.ts';
 import type { HttpEndpoint } from '../../../common/config/http-listeners.ts';
-import type { Settings } from '../../../common/config/settings.ts';
 import { SystemTopics } from '../../../common/config/system-topics.ts';
 import { type Clock, SystemClock } from '../../../common/platform/clock.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
@@ -40,34 +36,13 @@ import { Connections } from './connections.ts';
 import { listen } from './listen.ts';
 import { Origins } from './origins.ts';
 
-/** The parts of a node that HTTP uses. Some only brokers have. */
-type HttpNode = Pick<
-  Broker,
-  | 'metrics'
-  | 'problems'
-  | 'authorizer'
-  | 'audit'
-  | 'settings'
-  | 'onConfigs'
-  | 'credentials'
-  | 'certificates'
-  | 'scheduler'
-  | 'executor'
-  | 'sandbox'
-> &
-  Partial<BrokerParts>;
-type BrokerParts = Pick<
-  Broker,
-  'localClient' | 'quotas' | 'watchActivity' | 'report' | 'advertisedListeners' | 'clusterId'
->;
-
-function isBroker(node: HttpNode): node is HttpNode & BrokerParts {
-  return node.localClient !== undefined;
+function isBroker(node: NodeFacade): node is BrokerFacade {
+  return 'localClient' in node;
 }
 
 export interface HttpServerOptions {
-  readonly config: BrokerConfig;
-  readonly broker: HttpNode;
+  readonly config: ServiceConfig;
+  readonly broker: NodeFacade;
   readonly logger: Logger;
   readonly clock?: Clock;
   readonly tracing?: Tracing | undefined;
@@ -137,7 +112,7 @@ export class HttpServer {
     setMaxListeners(0, stopping.signal);
     const admission = new Admission({ requests: config.httpMaxInFlightRequests, bytes: config.httpMaxInFlightBytes });
     const metrics = new HttpMetrics(admission);
-    const connections = new Connections(broker, config.httpConsumeMaxRecordBytes);
+    const connections = new Connections(isBroker(broker) ? broker : undefined, config.httpConsumeMaxRecordBytes);
     const endpoints = [...config.httpListeners, ...config.schemaRegistryListeners];
     const speaksTls = endpoints.some(({ scheme }) => scheme === 'https');
     const https = speaksTls ? await (await import('./https.ts')).Https.load({ config, broker, logger }) : null;
@@ -203,13 +178,11 @@ export class HttpServer {
     const warn = (message: string, clientHost?: string): void =>
       warnings.warn(message, (leftOut) => logger.warn({ clientHost, leftOut }, message));
     const onRefused = (reason: Error): void => warn(`an HTTP connection is refused: ${reason.message}`);
-    const limitsOf = (settings: Settings) =>
-      connectionLimits(settings === config.settings ? config : buildBrokerConfig(settings, config.clusterId));
     const slots = new ConnectionSlots({
       maxConnections: config.httpMaxConnections,
-      limits: limitsOf(broker.settings),
-      windows: quotaWindows(config).windows,
-      addressThrottleMs: (ip) => broker.quotas?.connectionThrottleMs(ip) ?? 0,
+      limits: broker.connectionLimits(broker.settings()),
+      windows: broker.quotaWindows,
+      addressThrottleMs: (ip) => broker.connectionThrottleMs(ip),
       counts: metrics.open,
       clock,
       warn,
@@ -228,9 +201,14 @@ export class HttpServer {
       : undefined;
     const history = aboutBroker?.history;
     aboutBroker?.broker.report(HISTORY_REPORT, () => JSON.stringify(history?.columns()));
-    aboutBroker?.broker.report(THROTTLED_REPORT, () => JSON.stringify(throttledClients(aboutBroker.broker.quotas)));
+    aboutBroker?.broker.report(THROTTLED_REPORT, () =>
+      JSON.stringify(throttledClients(aboutBroker.broker.quotaUsage())),
+    );
     const unfollow = [
-      broker.onConfigs({ check: async () => {}, altered: (settings) => slots.updateLimits(limitsOf(settings)) }),
+      broker.onConfigs({
+        check: async () => {},
+        altered: (settings) => slots.updateLimits(broker.connectionLimits(settings)),
+      }),
     ];
     try {
       for (const endpoint of endpoints) {

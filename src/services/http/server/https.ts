@@ -2,11 +2,11 @@
  * TLS for `https://` listeners, from `listener.name.https.ssl.…` or `ssl.…`. Reads the certificates at the start and
  * after each config change. Loaded only for such listeners.
  */
+
 import type { ServerOptions } from 'node:https';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { KafkaError } from '../../../../protocol/errors.ts';
-import type { BrokerConfig } from '../../../broker/config/broker-config.ts';
-import type { Broker } from '../../../broker/node/broker.ts';
+import type { NodeFacade, ServiceConfig } from '../../../broker/node/facade.ts';
 import { ConfigError } from '../../../common/config/config-error.ts';
 import { listenerPrefix } from '../../../common/config/listener-values.ts';
 import type { Settings } from '../../../common/config/settings.ts';
@@ -21,8 +21,8 @@ import type { SslPrincipalMapper } from '../../../common/security/ssl-principal-
 const NAME = 'https';
 
 export interface HttpsOptions {
-  readonly config: BrokerConfig;
-  readonly broker: Pick<Broker, 'settings' | 'onConfigs' | 'certificates'>;
+  readonly config: ServiceConfig;
+  readonly broker: Pick<NodeFacade, 'settings' | 'onConfigs' | 'trackCertificate'>;
   readonly logger: Logger;
 }
 
@@ -45,10 +45,10 @@ export class Https {
 
   /** Rejects with `ConfigError`. */
   static async load(options: HttpsOptions): Promise<Https> {
-    const ssl = httpsConfig(options.broker.settings, options.config);
+    const ssl = httpsConfig(options.broker.settings(), options.config);
     const tls = await listenerTls(NAME, ssl);
     warnOfOldCertificates(options.logger, NAME, tls);
-    options.broker.certificates.track(NAME, tls.cert);
+    options.broker.trackCertificate(NAME, tls.cert);
     return new Https(options, principalMapper(ssl), tls);
   }
 
@@ -111,7 +111,7 @@ export class Https {
       const tls = await this.#changed(settings);
       if (JSON.stringify(tls) === JSON.stringify(this.#current)) return;
       this.#current = tls;
-      this.#options.broker.certificates.track(NAME, tls.cert);
+      this.#options.broker.trackCertificate(NAME, tls.cert);
       for (const server of servers) {
         if ('setSecureContext' in server && typeof server.setSecureContext === 'function') {
           server.setSecureContext(this.serverOptions);
@@ -124,7 +124,7 @@ export class Https {
   }
 }
 
-function httpsConfig(settings: Settings, { httpAuthentication: asked }: BrokerConfig): SslConfig {
+function httpsConfig(settings: Settings, { httpAuthentication: asked }: ServiceConfig): SslConfig {
   const prefix = listenerPrefix(NAME);
   const isNamed = [...settings.originals.keys()].some((key) => key.startsWith(prefix));
   const ssl = sslConfig(settings, isNamed ? NAME : null);

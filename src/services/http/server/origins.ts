@@ -4,9 +4,10 @@
  * pages that may. Browsers do not ask before some other requests, which are therefore refused here: WebSockets, a POST
  * of anything but JSON, and a GET that takes messages away from other readers.
  */
+
 import type { FastifyRequest, onRequestHookHandler } from 'fastify';
 import { KafkaError } from '../../../../protocol/errors.ts';
-import type { BrokerConfig } from '../../../broker/config/broker-config.ts';
+import type { ServiceConfig } from '../../../broker/node/facade.ts';
 import { isAddress } from '../../../common/platform/network/ip-address.ts';
 import { isProbe } from './authentication.ts';
 
@@ -21,7 +22,7 @@ const PREFLIGHT_HOLDS_S = 600;
 export class Origins {
   readonly #allowed: ReadonlySet<string>;
 
-  constructor({ accessControlAllowOrigin }: Pick<BrokerConfig, 'accessControlAllowOrigin'>) {
+  constructor({ accessControlAllowOrigin }: Pick<ServiceConfig, 'accessControlAllowOrigin'>) {
     this.#allowed = new Set(accessControlAllowOrigin);
   }
 

@@ -1,4 +1,4 @@
-import type { BrokerConfig } from '../../../broker/config/broker-config.ts';
+import type { ServiceConfig } from '../../../broker/node/facade.ts';
 import { hostAndPort } from '../../../common/net/address.ts';
 import { otherProtocol } from '../../../common/net/other-protocols.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
@@ -16,7 +16,7 @@ function isKafka(bytes: Buffer): boolean {
  * Java client takes "HTTP" for the size of a response and allocates 1.2 GB (KAFKA-4090).
  */
 export function watchOtherProtocols(
-  { advertisedListeners }: Pick<BrokerConfig, 'advertisedListeners'>,
+  { advertisedListeners }: Pick<ServiceConfig, 'advertisedListeners'>,
   clock: Clock,
   logger: Logger,
 ): (failure: Error, clientHost: string | undefined) => boolean {

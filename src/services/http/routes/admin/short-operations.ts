@@ -1,7 +1,6 @@
 /** Operations on a cluster that are complete with their answer: elections, controllers, features, throttles, and moves in progress. */
 import type { FastifyInstance } from 'fastify';
 import { KafkaError } from '../../../../../protocol/errors.ts';
-import { levelsOfRelease } from '../../../../broker/metadata/releases.ts';
 import type { HttpContext } from '../../context.ts';
 import type { FromSchema } from '../../open-api/from-schema.ts';
 import * as schemas from '../../open-api/operations.ts';
@@ -15,7 +14,11 @@ type HandlerResponse<Name extends keyof typeof schemas> = Promise<FromSchema<(ty
 
 export function shortOperationRoutes(app: FastifyInstance, context: HttpContext, options: BrokerRouteOptions): void {
   const access = adminAccess(context, options);
-  for (const add of [moveRoutes, electionRoutes, controllerRoutes, featureRoutes, throttleRoutes]) add(app, access);
+  moveRoutes(app, access);
+  electionRoutes(app, access);
+  controllerRoutes(app, access);
+  featureRoutes(app, access, options);
+  throttleRoutes(app, access);
 }
 
 function described(operationId: string, summary: string, response: object, request: object = {}) {
@@ -93,7 +96,7 @@ function controllerRoutes(app: FastifyInstance, access: Access): void {
   );
 }
 
-function featureRoutes(app: FastifyInstance, access: Access): void {
+function featureRoutes(app: FastifyInstance, access: Access, { broker }: BrokerRouteOptions): void {
   app.get(
     '/cluster/features',
     described('listFeatures', 'The supported and current feature levels', schemas.featureList),
@@ -112,7 +115,7 @@ function featureRoutes(app: FastifyInstance, access: Access): void {
       const { admin, cluster } = await access(request, preview);
       const features = await admin.changeFeatures(cluster, {
         direction,
-        release: release === undefined ? undefined : levelsOfRelease(release),
+        release: release === undefined ? undefined : broker.levelsOfRelease(release),
         levels: new Map(Object.entries(levels)),
         dryRun: preview,
       });

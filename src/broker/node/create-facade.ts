@@ -1,0 +1,52 @@
+/** Adapts a running node to the interface in `facade.ts`. Loaded only when a service starts. */
+import type { BrokerConfig } from '../config/broker-config.ts';
+import { buildBrokerConfig } from '../config/broker-config-builder.ts';
+import { levelsOfRelease } from '../metadata/releases.ts';
+import { httpLogins } from '../security/sasl/mechanisms.ts';
+import { MetadataCredentials } from '../security/sasl/scram-credentials.ts';
+import type { Broker } from './broker.ts';
+import { connectionLimits, quotaWindows } from './config/settings.ts';
+import type { ControllerNode } from './controller-node.ts';
+import type { BrokerFacade, NodeFacade } from './facade.ts';
+
+export function createFacade(node: Broker, config: BrokerConfig): BrokerFacade;
+export function createFacade(node: Broker | ControllerNode, config: BrokerConfig): NodeFacade;
+export function createFacade(node: Broker | ControllerNode, config: BrokerConfig): NodeFacade | BrokerFacade {
+  const facade: NodeFacade = {
+    scheduler: node.scheduler,
+    executor: node.executor,
+    sandbox: node.sandbox,
+    settings: () => node.settings,
+    onConfigs: (follower) => node.onConfigs(follower),
+    metrics: () => node.metrics(),
+    problems: () => node.problems(),
+    httpLogins({ clock, logger }) {
+      if (config.httpAuthentication === null) return null;
+      const { random } = node.credentials;
+      const credentials = new MetadataCredentials(node.credentials);
+      return httpLogins(config.httpAuthentication.mechanisms, { credentials, clock, random, logger });
+    },
+    authorize(route, requester, operation, resourceType, name) {
+      const decision = node.authorizer?.decide(requester, operation, resourceType, name);
+      if (decision === undefined || decision.isAllowed) return true;
+      node.audit?.refusedRoute(route, requester, decision);
+      return false;
+    },
+    trackCertificate: (listener, pem) => node.certificates.track(listener, pem),
+    quotaWindows: quotaWindows(config).windows,
+    connectionLimits: (settings) =>
+      connectionLimits(settings === config.settings ? config : buildBrokerConfig(settings, config.clusterId)),
+    connectionThrottleMs: (ip) => ('quotas' in node ? node.quotas.connectionThrottleMs(ip) : 0),
+  };
+  if (!('localClient' in node)) return facade;
+  return {
+    ...facade,
+    clusterId: node.clusterId,
+    advertisedListeners: node.advertisedListeners,
+    localClient: (options) => node.localClient(options),
+    quotaUsage: () => node.quotas.usage(),
+    watchActivity: () => node.watchActivity(),
+    report: (key, read) => node.report(key, read),
+    levelsOfRelease,
+  };
+}

@@ -1,0 +1,83 @@
+/**
+ * Everything that `src/services` may use of the node it runs in, and the only broker module it may import. Services read
+ * and change data through `localClient()`, so the same ACLs, quotas and validation apply as for Kafka clients. Add a
+ * member here only for what the Kafka protocol cannot provide. Implemented by `create-facade.ts`.
+ */
+import type { LocalClient } from '../../client/local/local-client.ts';
+import type { Scheduler } from '../../common/async/scheduler.ts';
+import type { Windows } from '../../common/collections/sampled-rate.ts';
+import type { Settings } from '../../common/config/settings.ts';
+import type { MetricFamily } from '../../common/metrics/metric-family.ts';
+import type { ConnectionLimits } from '../../common/net/limits.ts';
+import type { Clock } from '../../common/platform/clock.ts';
+import type { Logger } from '../../common/platform/logging/logger.ts';
+import type { Executor } from '../../common/platform/workers/executor.ts';
+import type { Sandbox } from '../../common/platform/workers/sandbox.ts';
+import type { HttpLogins } from '../../common/security/sasl-mechanism.ts';
+import type { BrokerConfig } from '../config/broker-config.ts';
+import type { Endpoint } from '../metadata/image/image.ts';
+import type { Requester } from '../security/authorizer.ts';
+import type { QuotaUsage } from '../security/quotas/budget.ts';
+import type { ConfigFollower } from './config/config-followers.ts';
+import type { LocalClientOptions } from './local-clients.ts';
+import type { Activity } from './metrics/activity.ts';
+
+/** The startup configuration that services read: all `http.*` and `schema.registry.*` keys, and a few others. */
+export type ServiceConfig = Pick<
+  BrokerConfig,
+  | Extract<keyof BrokerConfig, `http${string}` | `schemaRegistry${string}`>
+  | 'nodeId'
+  | 'roles'
+  | 'advertisedListeners'
+  | 'accessControlAllowOrigin'
+  | 'connectionsMaxIdleMs'
+  | 'connectionFailedAuthenticationDelayMs'
+  | 'groupMinSessionTimeoutMs'
+  | 'groupMaxSessionTimeoutMs'
+>;
+
+/** What every node provides, including a controller without the broker role. */
+export interface NodeFacade {
+  readonly scheduler: Scheduler;
+  readonly executor: Executor;
+  readonly sandbox: Sandbox;
+
+  /** The current settings, including dynamic changes. */
+  settings(): Settings;
+  /** Notifies `follower` of dynamic config changes. Returns a function that unsubscribes it. */
+  onConfigs(follower: ConfigFollower): () => void;
+
+  metrics(): Promise<MetricFamily[]>;
+  /** Why the node is degraded, and how to fix it. Empty if it is healthy. */
+  problems(): string[];
+
+  /** One authenticator per HTTP authentication scheme; null if authentication is not required. */
+  httpLogins(ports: { readonly clock: Clock; readonly logger: Logger }): HttpLogins[] | null;
+  /** Checks the ACLs. A denial is written to the audit log with `route`, for example `GET /metrics`. */
+  authorize(route: string, requester: Requester, operation: number, resourceType: number, name: string): boolean;
+  /** Includes a listener's certificate in the expiry warnings. */
+  trackCertificate(listener: string, pem: string): void;
+
+  readonly quotaWindows: Windows;
+  connectionLimits(settings: Settings): ConnectionLimits;
+  /** Records a connection from `ip`. Returns a positive time if its `connection_creation_rate` is exceeded. */
+  connectionThrottleMs(ip: string): number;
+}
+
+/** What a node with the broker role provides. */
+export interface BrokerFacade extends NodeFacade {
+  readonly clusterId: string;
+  readonly advertisedListeners: readonly Endpoint[];
+
+  /** Opens an in-process Kafka client. The caller must close it. */
+  localClient(options: LocalClientOptions): LocalClient;
+  quotaUsage(): readonly QuotaUsage[];
+  /** Traffic counters and request latencies. Requests are timed from the first call on. */
+  watchActivity(): Activity;
+  /** Publishes a text of at most 32,767 bytes that other brokers read with DescribeConfigs. */
+  report(key: string, read: () => string): void;
+  /** The feature levels of a Kafka release. Throws if the release is unknown. */
+  levelsOfRelease(release: string): Map<string, number>;
+}
+
+export type { Activity, QuotaUsage };
