@@ -10,94 +10,123 @@ import { describe, expect, test } from 'vitest';
 
 const root = join(import.meta.dirname, '..');
 
-const ground = ['protocol', 'platform', 'collections', 'async', 'common/config'];
-const storage = [...ground, 'config', 'log'];
-const decisions = [...storage, 'metadata', 'security'];
-const broker = [
-  ...decisions,
-  'tier',
-  ...['raft', 'replication', 'coordinator', 'share', 'handlers', 'net', 'network', 'client', 'admin', 'node'],
-];
+/**
+ * What each folder may import, besides itself. Paths are relative to `src/`, except `protocol`, and include their
+ * subfolders. A file follows the longest key that contains it.
+ */
+type ImportRules = Readonly<Record<string, readonly string[]>>;
 
-/** What each room may import of ours, beside itself. */
-const allowed: Readonly<Record<string, readonly string[]>> = {
+const shared = ['protocol', 'common'];
+const runtime = ['common/platform', 'common/collections', 'common/async'];
+const base = ['protocol', ...runtime];
+const configured = [...base, 'common/config', 'common/patterns'];
+const withMetadata = [...configured, 'broker/config', 'broker/log', 'broker/metadata'];
+const belowEntryPoints = [...shared, 'client', 'admin', 'broker', 'services/http'];
+
+/** Between top-level folders. */
+const topLevelRules: ImportRules = {
+  protocol: [],
+  common: ['protocol'],
+  client: shared,
+  admin: [...shared, 'client'],
+  broker: shared,
+  'broker/node': [...shared, 'client', 'admin', 'broker'],
+  services: [...shared, 'client', 'admin', 'broker/node/facade.ts'],
+  embedded: belowEntryPoints,
+  'index.ts': [...belowEntryPoints, 'embedded'],
+  cli: [...belowEntryPoints, 'services', 'embedded', 'index.ts'],
+  'worker.ts': [...configured, 'broker/config', 'broker/log', 'services/http'],
+  'sandbox-worker.ts': [...configured, 'services'],
+};
+
+/** Inside top-level folders. An import must satisfy both tables. */
+const folderRules: ImportRules = {
   protocol: [],
   'protocol/wire': [],
-  platform: ['async'],
-  async: ['platform'],
-  'common/config': [],
-  collections: ['platform', 'async'],
-  config: [...ground, 'log'],
-  log: ground,
-  raft: [...ground, 'log'],
-  metadata: [...storage, 'raft'],
-  replication: [...storage, 'metadata'],
-  tier: [...storage, 'metadata', 'replication'],
-  coordinator: [...storage, 'metadata'],
-  security: [...ground, 'config', 'metadata'],
-  share: [...storage, 'metadata', 'replication', 'coordinator'],
-  handlers: [...decisions, 'raft', 'replication', 'coordinator', 'share'],
-  net: ['protocol/wire', 'platform', 'collections', 'async'],
-  network: ['protocol/wire', 'platform', 'collections', 'async', 'net'],
-  client: [...ground, 'config', 'net'],
-  admin: [...ground, 'config', 'net', 'client'],
-  node: broker,
-  'schema-registry': [...ground, 'config', 'client'],
-  http: [...broker, 'schema-registry'],
-  worker: [...storage, 'http'],
-  'sandbox-worker': [...storage, 'schema-registry', 'http'],
-  cli: [...broker, 'schema-registry', 'http', 'embedded', 'index'],
-  embedded: [...broker, 'http'],
-  index: [...broker, 'http', 'embedded'],
+
+  'common/platform': ['common/async'],
+  'common/async': ['common/platform'],
+  'common/collections': runtime,
+  'common/metrics': [],
+  'common/patterns': runtime,
+  'common/net': ['protocol/wire', ...runtime],
+  'common/config': ['protocol', 'common/collections'],
+  'common/security': configured,
+
+  'broker/network': ['protocol/wire', ...runtime, 'common/net'],
+  'broker/log': base,
+  'broker/raft': [...base, 'broker/log'],
+  'broker/config': [...configured, 'common/security', 'broker/log'],
+  'broker/metadata': [...withMetadata, 'broker/raft'],
+  'broker/security': [...configured, 'common/security', 'broker/config', 'broker/metadata'],
+  'broker/replication': withMetadata,
+  'broker/coordinator': withMetadata,
+  'broker/tier': [...withMetadata, 'broker/replication'],
+  'broker/share': [...withMetadata, 'broker/replication', 'broker/coordinator'],
+  'broker/handlers': [
+    ...withMetadata,
+    ...[
+      'common/security',
+      'broker/security',
+      'broker/raft',
+      'broker/replication',
+      'broker/coordinator',
+      'broker/share',
+    ],
+  ],
+  'broker/node': [...shared, 'client', 'admin', 'broker'],
+
+  'services/schema-registry': [...configured, 'client'],
+  'services/http': [...shared, 'client', 'admin', 'broker', 'services/schema-registry'],
 };
 
 /**
  * Modules that reach the outside world, and the folders that may import them. The command line is a program of its own and
  * never part of a simulation. Fastify opens the HTTP listeners itself.
  */
-const guarded: Readonly<Record<string, readonly string[]>> = {
-  fs: ['platform', 'cli', 'config'],
-  'fs/promises': ['platform', 'cli', 'config'],
-  net: ['platform'],
-  tls: ['platform'],
-  dns: ['platform'],
-  'dns/promises': ['platform'],
+const restrictedModules: Readonly<Record<string, readonly string[]>> = {
+  fs: ['common/platform', 'cli', 'broker/config', 'common/security/keystore.ts'],
+  'fs/promises': ['common/platform', 'cli', 'broker/config', 'common/security/keystore.ts'],
+  net: ['common/platform'],
+  tls: ['common/platform'],
+  dns: ['common/platform'],
+  'dns/promises': ['common/platform'],
   dgram: [],
-  http: ['http', 'platform'],
-  https: ['http', 'platform'],
+  http: ['services/http', 'common/platform'],
+  https: ['services/http', 'common/platform'],
   http2: [],
-  worker_threads: ['platform'],
+  worker_threads: ['common/platform'],
   child_process: ['cli'],
   cluster: [],
-  timers: ['platform'],
-  'timers/promises': ['platform'],
-  perf_hooks: ['platform'],
-  'src/common/platform/real-time.ts': ['platform'],
+  timers: ['common/platform'],
+  'timers/promises': ['common/platform'],
+  perf_hooks: ['common/platform'],
+  'src/common/platform/real-time.ts': ['common/platform'],
 };
 
 /** Globals that make a run depend on more than its seed, and the folders that may use them. */
-const guardedGlobals: Readonly<Record<string, readonly string[]>> = {
-  setImmediate: ['platform'],
-  clearImmediate: ['platform'],
-  setTimeout: ['platform'],
-  clearTimeout: ['platform'],
-  setInterval: ['platform'],
-  clearInterval: ['platform'],
-  queueMicrotask: ['platform'],
-  performance: ['platform', 'cli'],
-  fetch: ['platform'],
-  WebSocket: ['platform'],
-  crypto: ['platform'],
-  'new Date()': ['platform'],
-  'Date.now': ['platform', 'cli'],
-  'Math.random': ['platform'],
-  'process.nextTick': ['platform'],
-  'process.hrtime': ['platform'],
-  'AbortSignal.timeout': ['platform'],
+const restrictedGlobals: Readonly<Record<string, readonly string[]>> = {
+  setImmediate: ['common/platform'],
+  clearImmediate: ['common/platform'],
+  setTimeout: ['common/platform'],
+  clearTimeout: ['common/platform'],
+  setInterval: ['common/platform'],
+  clearInterval: ['common/platform'],
+  queueMicrotask: ['common/platform'],
+  performance: ['common/platform', 'cli'],
+  fetch: ['common/platform'],
+  WebSocket: ['common/platform'],
+  crypto: ['common/platform'],
+  'new Date()': ['common/platform'],
+  'Date.now': ['common/platform', 'cli'],
+  'Math.random': ['common/platform'],
+  'process.nextTick': ['common/platform'],
+  'process.hrtime': ['common/platform'],
+  'AbortSignal.timeout': ['common/platform'],
   // Of node:crypto. HTTP gives requests an id.
-  randomBytes: ['platform', 'cli'],
-  randomUUID: ['platform', 'http'],
-  randomInt: ['platform'],
+  randomBytes: ['common/platform', 'cli'],
+  randomUUID: ['common/platform', 'services/http'],
+  randomInt: ['common/platform'],
 };
 
 type Graph = ReadonlyMap<string, readonly string[]>;
@@ -116,11 +145,13 @@ describe('layering', () => {
     }
   });
 
-  test('imports point down', () => expect(againstTheGrain(graph)).toEqual([]));
-  test('nothing imports in a circle', () => expect(cycles(graph)).toEqual([]));
-  test('files, sockets and timers are reached through ports', () => expect(unguarded(graph)).toEqual([]));
+  test('imports follow the layering rules', () => expect(forbiddenImports(graph)).toEqual([]));
+  test('there are no import cycles', () => expect(cycles(graph)).toEqual([]));
+  test('files, sockets and timers are reached through ports', () => expect(restrictedModuleUses(graph)).toEqual([]));
   test('time, turns of the event loop and random numbers come from ports', () => {
-    const found = [...graph.keys()].flatMap((path) => unguardedGlobals(path, readFileSync(join(root, path), 'utf8')));
+    const found = [...graph.keys()].flatMap((path) =>
+      restrictedGlobalUses(path, readFileSync(join(root, path), 'utf8')),
+    );
     expect(found).toEqual([]);
   });
 
@@ -129,7 +160,7 @@ describe('layering', () => {
     expect(found).toEqual([]);
   });
 
-  test('an import against the grain is found, of a type, a re-export and a lazy import too', () => {
+  test('detects forbidden type imports, re-exports and dynamic imports', () => {
     const planted = {
       'src/broker/log/log.ts': "import type { Handler } from '../handlers/handler.ts';",
       'src/broker/handlers/handler.ts': "export * from '../node/broker.ts';",
@@ -139,16 +170,37 @@ describe('layering', () => {
       'src/broker/network/server.ts': "import { codec } from '../../../protocol/codec.ts';",
       'src/attic/box.ts': '',
     };
-    expect(againstTheGrain(graphOf(planted))).toEqual([
+    expect(forbiddenImports(graphOf(planted))).toEqual([
       'src/broker/log/log.ts imports src/broker/handlers/handler.ts',
       'src/broker/handlers/handler.ts imports src/broker/node/broker.ts',
       'protocol/codec.ts imports src/common/platform/clock.ts',
       'src/broker/network/server.ts imports protocol/codec.ts',
-      'src/attic/box.ts is in no room of the plan',
+      'src/attic/box.ts has no import rule',
     ]);
   });
 
-  test('a cycle is found, whatever its length', () => {
+  test.each([
+    ['client/cluster.ts', 'broker/config/broker-config.ts'],
+    ['client/cluster.ts', 'admin/acls.ts'],
+    ['admin/acls.ts', 'broker/node/facade.ts'],
+    ['common/config/units.ts', 'client/cluster.ts'],
+    ['broker/handlers/handler.ts', 'client/cluster.ts'],
+    ['broker/node/broker.ts', 'services/http/context.ts'],
+    ['services/http/context.ts', 'broker/node/broker.ts'],
+    ['services/http/context.ts', 'broker/node/create-facade.ts'],
+    ['services/schema-registry/registry.ts', 'services/http/context.ts'],
+    ['embedded/serve-http.ts', 'cli/main.ts'],
+  ])('%s may not import %s', (from, to) => {
+    expect(forbiddenImports(new Map([[`src/${from}`, [`src/${to}`]]]))).toEqual([`src/${from} imports src/${to}`]);
+  });
+
+  test('a new folder inside broker/ needs a rule', () => {
+    expect(forbiddenImports(graphOf({ 'src/broker/logs/a.ts': '' }))).toEqual([
+      'src/broker/logs/a.ts has no import rule',
+    ]);
+  });
+
+  test('detects cycles of any length', () => {
     const planted = {
       'src/broker/log/a.ts': "import './b.ts';",
       'src/broker/log/b.ts': "import { type C } from './c.ts';",
@@ -161,19 +213,19 @@ describe('layering', () => {
     ]);
   });
 
-  test('a file or a socket opened behind the ports is found', () => {
+  test('detects file and socket access that bypasses the ports', () => {
     const planted = {
       'src/broker/log/log.ts': "import { openSync } from 'node:fs';",
       'src/broker/network/server.ts': "import 'node:net';",
       'src/common/platform/network/node-network.ts': "import 'node:net';",
     };
-    expect(unguarded(graphOf(planted))).toEqual([
+    expect(restrictedModuleUses(graphOf(planted))).toEqual([
       'src/broker/log/log.ts imports node:fs',
       'src/broker/network/server.ts imports node:net',
     ]);
   });
 
-  test('a global that no seed decides is found, however it is used', () => {
+  test('detects every kind of use of a nondeterministic global', () => {
     const planted = `
       import { randomBytes } from 'node:crypto';
       const schedule = setImmediate;
@@ -182,7 +234,7 @@ describe('layering', () => {
       clock.setTimeout(performance.now());
       const setTimeoutMs = { fetch: (fetch: string) => fetch };
     `;
-    expect(unguardedGlobals('src/broker/log/log.ts', planted)).toEqual([
+    expect(restrictedGlobalUses('src/broker/log/log.ts', planted)).toEqual([
       'src/broker/log/log.ts uses randomBytes',
       'src/broker/log/log.ts uses setImmediate',
       'src/broker/log/log.ts uses setTimeout',
@@ -193,7 +245,7 @@ describe('layering', () => {
       'src/broker/log/log.ts uses Math.random',
       'src/broker/log/log.ts uses performance',
     ]);
-    expect(unguardedGlobals('src/common/platform/clock.ts', planted)).toEqual([]);
+    expect(restrictedGlobalUses('src/common/platform/clock.ts', planted)).toEqual([]);
   });
 });
 
@@ -230,49 +282,60 @@ function resolve(from: string, specifier: string): string {
   return specifier.startsWith('.') ? posix.join(posix.dirname(from), specifier) : specifier;
 }
 
-function isOurs(path: string): boolean {
+function isInternal(path: string): boolean {
   return path.endsWith('.ts');
 }
 
-function room(path: string): string {
-  if (path.startsWith('src/common/config/')) return 'common/config';
-  if (path.startsWith('protocol/')) return path.startsWith('protocol/wire/') ? 'protocol/wire' : 'protocol';
-  return /^src\/(?:broker\/|common\/|services\/)?([^/.]+)/.exec(path)?.[1] ?? '';
+/** Whether the file is one of `folders`, or inside one. */
+function isIn(path: string, folders: readonly string[]): boolean {
+  return folders.some((folder) => `${path.replace(/^src\//, '')}/`.startsWith(`${folder}/`));
 }
 
-function mayImport(from: string, to: string): boolean {
-  const rooms = allowed[from] ?? [];
-  if (to === 'protocol/wire')
-    return from === to || from === 'protocol' || rooms.includes(to) || rooms.includes('protocol');
-  return from === to || rooms.includes(to);
+/** The longest key of `rules` that contains the file. */
+function ruleFor(path: string, rules: ImportRules): string | undefined {
+  return Object.keys(rules)
+    .filter((folder) => isIn(path, [folder]))
+    .sort((a, b) => b.length - a.length)[0];
 }
 
-function againstTheGrain(graph: Graph): string[] {
+function forbiddenImports(graph: Graph): string[] {
+  const subdivided = Object.keys(folderRules).map((folder) => folder.split('/')[0]!);
   return [...graph].flatMap(([path, imports]) => {
-    if (allowed[room(path)] === undefined) return [`${path} is in no room of the plan`];
-    const wrong = imports.filter((target) => isOurs(target) && !mayImport(room(path), room(target)));
-    return wrong.map((target) => `${path} imports ${target}`);
+    const allowlists: string[][] = [];
+    for (const rules of isIn(path, subdivided) ? [topLevelRules, folderRules] : [topLevelRules]) {
+      const folder = ruleFor(path, rules);
+      if (folder === undefined) return [`${path} has no import rule`];
+      allowlists.push([folder, ...rules[folder]!]);
+    }
+    return imports
+      .filter((target) => isInternal(target) && !allowlists.every((folders) => isIn(target, folders)))
+      .map((target) => `${path} imports ${target}`);
   });
 }
 
-function unguarded(graph: Graph): string[] {
+/** `folders` is undefined for a module or global that is not restricted. */
+function isRestricted(path: string, folders: readonly string[] | undefined): boolean {
+  return folders !== undefined && !isIn(path, folders);
+}
+
+function restrictedModuleUses(graph: Graph): string[] {
   return [...graph].flatMap(([path, imports]) =>
     imports
-      .filter((name) => guarded[name.replace(/^node:/, '')]?.includes(room(path)) === false)
+      .filter((name) => isRestricted(path, restrictedModules[name.replace(/^node:/, '')]))
       .map((name) => `${path} imports ${name}`),
   );
 }
 
-/** Uses of `guardedGlobals`, each once, in the order of the file. */
-function unguardedGlobals(path: string, source: string): string[] {
+/** Uses of `restrictedGlobals`, each once, in the order of the file. */
+function restrictedGlobalUses(path: string, source: string): string[] {
   // Parsing takes 10 ms a file.
-  if (!Object.keys(guardedGlobals).some((name) => source.includes(name))) return [];
+  if (!Object.keys(restrictedGlobals).some((name) => source.includes(name))) return [];
   const { program, module } = parseSync(path, source);
   const used = new Set<string>();
   const declared = new Set<string>();
   for (const { entries, moduleRequest } of module.staticImports) {
     for (const { localName } of entries) {
-      // What node:crypto exports is judged as a global is; other modules are judged by `guarded`.
+      // What node:crypto exports is judged as a global is; other modules are judged by `restrictedModules`.
       (moduleRequest.value === 'node:crypto' ? used : declared).add(localName.value);
     }
   }
@@ -289,7 +352,7 @@ function unguardedGlobals(path: string, source: string): string[] {
   };
   if (isSyntaxNode(program)) visit(program, undefined);
   return [...used]
-    .filter((name) => !declared.has(name) && guardedGlobals[name]?.includes(room(path)) === false)
+    .filter((name) => !declared.has(name) && isRestricted(path, restrictedGlobals[name]))
     .map((name) => `${path} uses ${name}`);
 }
 
@@ -305,7 +368,7 @@ function isSyntaxNode(value: unknown): value is SyntaxNode {
   return typeof value === 'object' && value !== null && 'type' in value;
 }
 
-/** The name by which `guardedGlobals` has an expression, if it may be a global. */
+/** The name by which `restrictedGlobals` has an expression, if it may be a global. */
 function globalIn(node: SyntaxNode): string | undefined {
   const nameOf = (part: unknown): string => (isSyntaxNode(part) && typeof part.name === 'string' ? part.name : '');
   if (node.type === 'Identifier') return nameOf(node);
@@ -328,7 +391,7 @@ function cycles(graph: Graph): string[] {
     }
     if (done.has(path)) return;
     trail.push(path);
-    for (const target of graph.get(path) ?? []) if (isOurs(target)) walk(target);
+    for (const target of graph.get(path) ?? []) if (isInternal(target)) walk(target);
     trail.pop();
     done.add(path);
   };
