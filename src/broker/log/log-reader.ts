@@ -7,7 +7,7 @@ import type { Executor } from '../../common/platform/workers/executor.ts';
 import { runElsewhere, tryHere } from './decompression.ts';
 import type { FetchData, Isolation, ReadLimits } from './fetch-data.ts';
 import type { LogState } from './log-state.ts';
-import type { SearchedSegment } from './remote-part.ts';
+import type { RemotePart, SearchedSegment } from './remote-part.ts';
 import { locateBatches } from './segments/locate-batches.ts';
 import type { Segment } from './segments/segment.ts';
 import { abortedBetween } from './segments/transaction-index.ts';
@@ -23,11 +23,13 @@ const MIN_REGION_BYTES = 128 * 1024;
 
 export class LogReader {
   readonly #log: LogState;
+  readonly #requireRemote: () => RemotePart;
   readonly #executor: Executor | undefined;
 
   /** @param executor searches large compressed batches. Default: the event loop */
-  constructor(log: LogState, executor: Executor | undefined) {
+  constructor(log: LogState, requireRemote: () => RemotePart, executor: Executor | undefined) {
     this.#log = log;
+    this.#requireRemote = requireRemote;
     this.#executor = executor;
   }
 
@@ -41,7 +43,7 @@ export class LogReader {
       const message = `offset ${from} of ${name} is outside ${logStartOffset} to ${logEndOffset}`;
       throw new KafkaError('OFFSET_OUT_OF_RANGE', message);
     }
-    if (from < this.#log.localStartOffset) return this.#log.requireRemote().read(from, limits);
+    if (from < this.#log.localStartOffset) return this.#requireRemote().read(from, limits);
     const bound = this.#bound(limits.isolation);
     const segment = this.#log.segments.floor(from)?.[1];
     const tail = this.#log.tail.read(from, bound, limits.maxBytes, limits.minOneMessage);
@@ -207,7 +209,7 @@ export class LogReader {
   /** The remote segments, then the local ones. */
   *#eachSegment(): Generator<SearchedSegment> {
     const log = this.#log;
-    const remote = log.logStartOffset < log.localStartOffset ? log.requireRemote().segments() : [];
+    const remote = log.logStartOffset < log.localStartOffset ? this.#requireRemote().segments() : [];
     for (const segment of [...remote, ...log.segments.values()]) {
       this.#checkReadable();
       yield segment;

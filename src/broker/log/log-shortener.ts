@@ -11,7 +11,7 @@ import type { LogState } from './log-state.ts';
 import { rebuildProducers } from './recovery/rebuild-producers.ts';
 import type { LocalStart } from './remote-part.ts';
 import { segmentsToDelete } from './segments/retention.ts';
-import { Segment } from './segments/segment.ts';
+import type { Segment } from './segments/segment.ts';
 
 const NO_LIMITS = { retentionMs: -1, retentionBytes: -1 };
 
@@ -50,20 +50,18 @@ export class LogShortener {
     }
     const lastSegmentOffset = log.segments.floor(offset)![0];
     await this.#truncate({ offset, lastSegmentOffset }, async () => {
-      await log.removeSegments([...log.segments.values()].filter(({ baseOffset }) => baseOffset > offset));
-      log.active = log.segments.last()![1];
-      await log.activate();
+      await log.removeSegmentsAbove(offset);
       await log.active.truncateTo(offset);
       log.tail.clear();
-      log.logStartOffset = Math.min(log.logStartOffset, offset);
+      log.moveStartTo(Math.min(log.logStartOffset, offset));
     });
   }
 
   async startAnew(offset: number): Promise<void> {
     const log = this.#log;
     await this.#truncate({ offset }, async () => {
-      await this.#removeAll(offset);
-      log.logStartOffset = offset;
+      await log.removeAllRecords(offset);
+      log.moveStartTo(offset);
     });
   }
 
@@ -76,24 +74,13 @@ export class LogShortener {
       await log.removeSnapshots(() => true);
       await fs.writeFile(`${directory}/${segmentFileName(offset, '.snapshot')}`, producerSnapshot, { sync: true });
       log.snapshots.add(offset);
-      const removed = this.#removeAll(offset);
-      log.logStartOffset = start;
+      const removed = log.removeAllRecords(offset);
+      log.moveStartTo(start);
       for (const { epoch, startOffset } of epochs) log.epochs.assign(epoch, startOffset);
       log.epochs.truncateFromStart(log.logStartOffset);
       await removed;
     });
     await log.activate();
-  }
-
-  async #removeAll(offset: number): Promise<void> {
-    const log = this.#log;
-    const removed = log.removeSegments([...log.segments.values()]);
-    // A log always has a segment. The file of the new one is created after the old ones are renamed.
-    log.active = new Segment({ storage: log.storage, baseOffset: offset, createdMs: this.#options.clock.now() });
-    log.segments.set(offset, log.active);
-    log.tail.clear();
-    log.epochs.clear();
-    await removed;
   }
 
   /**
@@ -104,12 +91,12 @@ export class LogShortener {
   async #truncate(target: Truncation, cut: () => Promise<void>): Promise<void> {
     const log = this.#log;
     const { offset, lastSegmentOffset = offset, start = offset } = target;
-    log.truncations++;
+    log.markTruncation();
     try {
       await log.backgroundDone();
       await log.betweenFlushes(async () => {
         // The recovery point must be below the end of the future last segment, whose index files will contain too much.
-        log.recoveryPoint = Math.min(log.recoveryPoint, Math.max(lastSegmentOffset, offset - 1));
+        log.lowerRecoveryPoint(Math.max(lastSegmentOffset, offset - 1));
         this.#nextStart = start;
         await this.#options.onTruncation?.(lastSegmentOffset, log.recoveryPoint, start);
         await cut();
@@ -118,16 +105,13 @@ export class LogShortener {
     } finally {
       this.#nextStart = Number.POSITIVE_INFINITY;
       // Copies and compactions that began meanwhile have seen records that are gone now.
-      log.truncations++;
+      log.markTruncation();
     }
   }
 
   async #endAt(offset: number): Promise<void> {
     const log = this.#log;
-    log.logEndOffset = offset;
-    log.nextOffset = offset;
-    log.highWatermark = Math.min(Math.max(log.highWatermark, log.localStartOffset), offset);
-    log.epochs.truncateFromEnd(offset);
+    log.moveEndTo(offset);
     await log.removeSnapshots((at) => at > offset);
     await this.producersAt(offset, log.producers);
     log.producers.onHighWatermark(log.highWatermark);
@@ -172,7 +156,7 @@ export class LogShortener {
       );
     }
     if (offset <= log.logStartOffset) return;
-    log.logStartOffset = offset;
+    log.moveStartTo(offset);
     log.epochs.truncateFromStart(offset);
     log.producers.onHighWatermark(offset);
     log.producers.advanceTo(offset);
@@ -182,7 +166,7 @@ export class LogShortener {
   updateConfig(config: LogConfig): void {
     const log = this.#log;
     if (config.tiering === null) this.incrementLogStartOffset(Math.min(log.localStartOffset, log.highWatermark));
-    log.config = config;
+    log.updateConfig(config);
   }
 
   async deleteOldSegments(): Promise<number> {

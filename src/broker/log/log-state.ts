@@ -1,11 +1,11 @@
 /**
  * The state that the parts of a log share (appending, reading, shortening): offsets, segments, producers and epochs,
- * and how they are written to disk. Only `Log` passes it on.
+ * and how they are written to disk. Only `Log` passes it on. The other parts change its fields only through its methods.
  */
 import { setMaxListeners } from 'node:events';
 import { dirname } from 'node:path';
 import { type ErrorName, KafkaError } from '../../../protocol/errors.ts';
-import type { OrderedMap } from '../../common/collections/ordered-map.ts';
+import type { OrderedMap, ReadonlyOrderedMap } from '../../common/collections/ordered-map.ts';
 import type { WriteBatch } from '../../common/platform/files/write-batch.ts';
 import { systemRandom } from '../../common/platform/random.ts';
 import { encodeProducerSnapshot } from './appends/producer-snapshot.ts';
@@ -18,41 +18,33 @@ import type { LoadedLog } from './log-loader.ts';
 import type { LogOptions } from './log-options.ts';
 import { PartitionMetadataFile } from './partition-metadata-file.ts';
 import { copyDamaged } from './recovery/damage.ts';
-import type { RemotePart } from './remote-part.ts';
 import { Segment } from './segments/segment.ts';
 import type { LogStorage } from './segments/segment-files.ts';
 import { TailBudget, TailCache } from './tail-cache.ts';
+
+type Life = 'open' | 'closed' | 'deleted' | 'failed';
 
 export class LogState {
   readonly name: string;
   readonly storage: LogStorage;
   readonly metadataFile: PartitionMetadataFile;
-  readonly segments: OrderedMap<number, Segment>;
   readonly producers: ProducerState;
   readonly epochs: LeaderEpochs;
   readonly snapshots: Set<number>;
   readonly tail: TailCache;
-  config: LogConfig;
-  active: Segment;
-  /** The first of all records, local or remote. */
-  logStartOffset: number;
-  remote: RemotePart | undefined;
-  /** The end of written records. */
-  logEndOffset: number;
-  /** The end including records that are being written. `epochs` and `producers` also go this far. */
-  nextOffset: number;
-  highWatermark: number;
-  recoveryPoint: number;
-  /** The epoch of the current leader, as set by `Log.beginEpoch`. Appends of earlier epochs are refused. */
-  leaderEpoch = -1;
-  /** Increases at the beginning and at the end of a truncation. */
-  truncations = 0;
-  lastFlushMs: number;
-  damagedFrom: number | undefined;
   readonly hasLostRecords: boolean;
-  life: 'open' | 'closed' | 'deleted' | 'failed' = 'open';
-  /** See `Log.watchAppends`. */
-  onAppended: (bytes: number, messages: number) => void = () => {};
+  readonly #segments: OrderedMap<number, Segment>;
+  #config: LogConfig;
+  #active: Segment;
+  #logStartOffset: number;
+  #logEndOffset: number;
+  #nextOffset: number;
+  #highWatermark: number;
+  #recoveryPoint: number;
+  #truncations = 0;
+  #lastFlushMs: number;
+  #damagedFrom: number | undefined;
+  #life: Life = 'open';
   readonly #options: LogOptions;
   readonly #background = new Set<Promise<void>>();
   readonly #removals = new Set<{ cancel(): void }>();
@@ -77,61 +69,172 @@ export class LogState {
     const isTopicIdSynced = options.wasCleanlyClosed === true && options.isNew !== true;
     this.metadataFile = new PartitionMetadataFile(storage, options.topicId, isTopicIdSynced);
     this.storage = storage;
-    this.config = options.config;
-    this.segments = loaded.segments;
-    this.active = loaded.segments.last()![1];
+    this.#config = options.config;
+    this.#segments = loaded.segments;
+    this.#active = loaded.segments.last()![1];
     this.producers = loaded.producers;
     this.epochs = loaded.epochs;
     this.snapshots = loaded.snapshots;
-    this.logStartOffset = loaded.logStartOffset;
-    this.logEndOffset = loaded.logEndOffset;
-    this.nextOffset = loaded.logEndOffset;
-    this.highWatermark = this.localStartOffset;
-    this.recoveryPoint = loaded.recoveryPoint;
-    this.lastFlushMs = options.clock.now();
-    this.damagedFrom = loaded.damagedFrom;
+    this.#logStartOffset = loaded.logStartOffset;
+    this.#logEndOffset = loaded.logEndOffset;
+    this.#nextOffset = loaded.logEndOffset;
+    this.#highWatermark = this.localStartOffset;
+    this.#recoveryPoint = loaded.recoveryPoint;
+    this.#lastFlushMs = options.clock.now();
+    this.#damagedFrom = loaded.damagedFrom;
     this.hasLostRecords = loaded.hasLostRecords;
     this.#epochCheckpoint = new LeaderEpochCheckpoint(loaded.epochs, storage, loaded.areEpochsDirty);
     this.tail = new TailCache(options.tailBudget ?? new TailBudget());
   }
 
-  /** The first record on this broker's disk. Above `logStartOffset` only in a tiered log. */
-  get localStartOffset(): number {
-    return this.config.tiering === null
-      ? this.logStartOffset
-      : Math.max(this.logStartOffset, this.segments.first()![0]);
+  get config(): LogConfig {
+    return this.#config;
   }
 
-  requireRemote(): RemotePart {
-    if (this.remote !== undefined) return this.remote;
-    const why = 'this broker has not opened it: it is starting, or samsa.remote.storage is not set';
-    throw new KafkaError('REPLICA_NOT_AVAILABLE', `old records of ${this.name} are in remote storage, and ${why}`);
+  get segments(): ReadonlyOrderedMap<number, Segment> {
+    return this.#segments;
+  }
+
+  get active(): Segment {
+    return this.#active;
+  }
+
+  /** Increases at the beginning and at the end of a truncation. */
+  get truncations(): number {
+    return this.#truncations;
+  }
+
+  get lastFlushMs(): number {
+    return this.#lastFlushMs;
+  }
+
+  get damagedFrom(): number | undefined {
+    return this.#damagedFrom;
+  }
+
+  get life(): Life {
+    return this.#life;
+  }
+
+  updateConfig(config: LogConfig): void {
+    this.#config = config;
+  }
+
+  // Offsets
+
+  /** The first of all records, local or remote. */
+  get logStartOffset(): number {
+    return this.#logStartOffset;
+  }
+
+  /** The end of written records. */
+  get logEndOffset(): number {
+    return this.#logEndOffset;
+  }
+
+  /** The end including records that are being written. `epochs` and `producers` also go this far. */
+  get nextOffset(): number {
+    return this.#nextOffset;
+  }
+
+  get highWatermark(): number {
+    return this.#highWatermark;
+  }
+
+  get recoveryPoint(): number {
+    return this.#recoveryPoint;
+  }
+
+  /** The first record on this broker's disk. Above `logStartOffset` only in a tiered log. */
+  get localStartOffset(): number {
+    return this.#config.tiering === null
+      ? this.#logStartOffset
+      : Math.max(this.#logStartOffset, this.#segments.first()![0]);
   }
 
   /** The end for `lastStable` readers: the first record of an open transaction, or the high watermark. */
   get lastStableOffset(): number {
     const unstable = this.producers.firstUnstableOffset();
-    if (unstable === undefined || unstable >= this.highWatermark) return this.highWatermark;
-    return Math.max(unstable, this.logStartOffset);
+    if (unstable === undefined || unstable >= this.#highWatermark) return this.#highWatermark;
+    return Math.max(unstable, this.#logStartOffset);
+  }
+
+  /** Records up to `nextOffset` are about to be written. */
+  stageUntil(nextOffset: number): void {
+    this.#nextOffset = nextOffset;
+  }
+
+  /** Moves the log end behind the staged records, which are written now. Returns how far it moved. */
+  publishStaged(): number {
+    const messages = this.#nextOffset - this.#logEndOffset;
+    this.#logEndOffset = this.#nextOffset;
+    return messages;
+  }
+
+  updateHighWatermark(offset: number): void {
+    this.#highWatermark = Math.min(Math.max(offset, this.localStartOffset), this.#logEndOffset);
+    this.producers.onHighWatermark(this.#highWatermark);
+  }
+
+  /** Retention moves the log start up. A truncation may also move it down. */
+  moveStartTo(offset: number): void {
+    this.#logStartOffset = offset;
+  }
+
+  // Truncation
+
+  /** Call it before and after a truncation, so that work that overlaps with it notices. */
+  markTruncation(): void {
+    this.#truncations++;
+  }
+
+  lowerRecoveryPoint(offset: number): void {
+    this.#recoveryPoint = Math.min(this.#recoveryPoint, offset);
+  }
+
+  /** Removes the segments that begin above `offset`, and activates the last remaining one. */
+  async removeSegmentsAbove(offset: number): Promise<void> {
+    await this.removeSegments([...this.#segments.values()].filter(({ baseOffset }) => baseOffset > offset));
+    this.#active = this.#segments.last()![1];
+    await this.activate();
+  }
+
+  /** Replaces all segments with an empty one at `offset`. The log changes at once; the files are renamed later. */
+  async removeAllRecords(offset: number): Promise<void> {
+    const removed = this.removeSegments([...this.#segments.values()]);
+    // A log always has a segment. The file of the new one is created after the old ones are renamed.
+    this.#active = new Segment({ storage: this.storage, baseOffset: offset, createdMs: this.#options.clock.now() });
+    this.#segments.set(offset, this.#active);
+    this.tail.clear();
+    this.epochs.clear();
+    await removed;
+  }
+
+  /** The records from `offset` on were removed. */
+  moveEndTo(offset: number): void {
+    this.#logEndOffset = offset;
+    this.#nextOffset = offset;
+    this.#highWatermark = Math.min(Math.max(this.#highWatermark, this.localStartOffset), offset);
+    this.epochs.truncateFromEnd(offset);
   }
 
   // Segments
 
   async activate(): Promise<void> {
     await this.metadataFile.sync();
-    if (this.active.sizeInBytes === 0) this.#isDirectoryDirty = true;
-    await this.active.activate(this.#preallocateBytes);
+    if (this.#active.sizeInBytes === 0) this.#isDirectoryDirty = true;
+    await this.#active.activate(this.#preallocateBytes);
   }
 
   /** `preallocate`: the initial size of a new segment's file. */
   get #preallocateBytes(): number {
-    return this.config.preallocate ? this.config.segmentBytes : 0;
+    return this.#config.preallocate ? this.#config.segmentBytes : 0;
   }
 
   /** Seals the active segment and begins a new one at `baseOffset`. There must be no staged batches. */
   async roll(baseOffset: number): Promise<void> {
-    const old = this.active;
-    const { segmentJitterMs, segmentMs } = this.config;
+    const old = this.#active;
+    const { segmentJitterMs, segmentMs } = this.#config;
     const random = this.#options.random ?? systemRandom;
     const created = new Segment({
       storage: this.storage,
@@ -140,7 +243,8 @@ export class LogState {
       rollJitterMs: segmentJitterMs > 0 ? Math.floor(random.float() * Math.min(segmentJitterMs, segmentMs)) : 0,
     });
     // Flush now. After a crash, a lost end of this segment could not be distinguished from a gap left by compaction.
-    if (this.config.cleanupPolicy.has('compact') || this.#options.wasCompacted === true) await this.flushTo(baseOffset);
+    if (this.#config.cleanupPolicy.has('compact') || this.#options.wasCompacted === true)
+      await this.flushTo(baseOffset);
     // Left by a truncation that a crash interrupted.
     await created.use(async (file) => {
       if ((await file.size()) > 0) await file.truncate(0);
@@ -152,8 +256,8 @@ export class LogState {
     await old.trim();
     old.seal();
     this.#sealing.add(old);
-    this.segments.set(baseOffset, created);
-    this.active = created;
+    this.#segments.set(baseOffset, created);
+    this.#active = created;
     this.#isDirectoryDirty = true;
     this.producers.advanceTo(baseOffset);
     const snapshot = this.takeSnapshot();
@@ -172,10 +276,10 @@ export class LogState {
    * still use them.
    */
   async removeSegments(segments: readonly Segment[]): Promise<void> {
-    for (const segment of segments) this.segments.delete(segment.baseOffset);
+    for (const segment of segments) this.#segments.delete(segment.baseOffset);
     await Promise.all(segments.map((segment) => segment.changeSuffix('.deleted')));
     for (const segment of segments) {
-      const timer = this.#options.clock.after(this.config.fileDeleteDelayMs, () => {
+      const timer = this.#options.clock.after(this.#config.fileDeleteDelayMs, () => {
         this.#removals.delete(timer);
         this.#doomed.delete(segment);
         this.inBackground('remove segments of', () => segment.remove());
@@ -192,8 +296,8 @@ export class LogState {
   async replaceSegments(cleaned: Segment, old: readonly Segment[]): Promise<void> {
     await cleaned.changeSuffix('.swap');
     const removed = this.removeSegments(old);
-    this.segments.set(cleaned.baseOffset, cleaned);
-    this.tail.dropBefore(this.segments.higher(cleaned.baseOffset)![0]);
+    this.#segments.set(cleaned.baseOffset, cleaned);
+    this.tail.dropBefore(this.#segments.higher(cleaned.baseOffset)![0]);
     await removed;
     await cleaned.changeSuffix('');
     await this.storage.fs.syncDirectory(this.storage.directory);
@@ -206,23 +310,23 @@ export class LogState {
    * Flushes a truncation before anything is written after it. Otherwise a power failure could leave a mixture of both.
    */
   async syncTruncation(): Promise<void> {
-    await this.active.sync();
+    await this.#active.sync();
     await this.storage.fs.syncDirectory(this.storage.directory);
-    await this.#epochCheckpoint.write(this.logEndOffset);
+    await this.#epochCheckpoint.write(this.#logEndOffset);
   }
 
   /** The log was truncated to `offset`, so lost records from there on will come from the leader. */
   async forgetDamage(offset: number): Promise<void> {
-    if (this.damagedFrom === undefined) return;
+    if (this.#damagedFrom === undefined) return;
     const { fs, directory } = this.storage;
     for (const { name } of await fs.list(directory)) {
       if ((offsetOfKept(name, '.damaged') ?? -1) >= offset) await fs.remove(`${directory}/${name}`);
     }
-    if (this.damagedFrom >= offset) this.damagedFrom = undefined;
+    if (this.#damagedFrom >= offset) this.#damagedFrom = undefined;
   }
 
   async inheritDamage({ damagedFrom, storage }: LogState): Promise<void> {
-    this.damagedFrom = damagedFrom;
+    this.#damagedFrom = damagedFrom;
     if (damagedFrom !== undefined) await copyDamaged(storage, this.storage.directory);
   }
 
@@ -238,7 +342,7 @@ export class LogState {
 
   get #lacksSnapshot(): boolean {
     const { endOffset } = this.producers;
-    return endOffset > this.logStartOffset && !this.snapshots.has(endOffset);
+    return endOffset > this.#logStartOffset && !this.snapshots.has(endOffset);
   }
 
   async removeSnapshots(goes: (offset: number) => boolean): Promise<void> {
@@ -255,11 +359,11 @@ export class LogState {
    * segment until its index files are durable, even if all records are (ADR 0021).
    */
   get recoveryPointCheckpoint(): number {
-    if (this.#isComplete) return this.recoveryPoint;
-    const [segment = this.active] = this.#sealing;
-    if (segment === this.active && segment.areIndexesWritten) return this.recoveryPoint;
-    const end = this.segments.higher(segment.baseOffset)?.[0] ?? this.logEndOffset;
-    return Math.min(this.recoveryPoint, Math.max(segment.baseOffset, end - 1));
+    if (this.#isComplete) return this.#recoveryPoint;
+    const [segment = this.#active] = this.#sealing;
+    if (segment === this.#active && segment.areIndexesWritten) return this.#recoveryPoint;
+    const end = this.#segments.higher(segment.baseOffset)?.[0] ?? this.#logEndOffset;
+    return Math.min(this.#recoveryPoint, Math.max(segment.baseOffset, end - 1));
   }
 
   /** Writes the active segment's indexes and trims its file. Nothing can be appended afterwards. */
@@ -273,12 +377,12 @@ export class LogState {
 
   /** Whether a clean stop has something to write. */
   get needsCleanStop(): boolean {
-    const isFlushed = this.logEndOffset <= this.recoveryPoint && this.metadataFile.isSynced;
+    const isFlushed = this.#logEndOffset <= this.#recoveryPoint && this.metadataFile.isSynced;
     return (
-      this.active.isActive ||
+      this.#active.isActive ||
       this.#lacksSnapshot ||
       !isFlushed ||
-      this.#epochCheckpoint.pending(this.logEndOffset) !== undefined
+      this.#epochCheckpoint.pending(this.#logEndOffset) !== undefined
     );
   }
 
@@ -288,17 +392,17 @@ export class LogState {
    * @param batch flushes the files later. Without it they are durable when this returns
    */
   async writeForCleanStart(batch?: WriteBatch): Promise<void> {
-    this.life = 'closed';
+    this.#life = 'closed';
     await this.settle();
     if (this.needsCleanStop) {
       const sync = batch === undefined;
       await Promise.all([this.sealActive(sync), this.takeSnapshot()(sync)]);
       if (batch === undefined) {
         this.#isDirectoryDirty = true;
-        await this.flushTo(this.logEndOffset);
+        await this.flushTo(this.#logEndOffset);
       } else {
-        await this.#epochCheckpoint.write(this.logEndOffset, (path, text) => batch.replaceFile(path, text));
-        this.recoveryPoint = this.logEndOffset;
+        await this.#epochCheckpoint.write(this.#logEndOffset, (path, text) => batch.replaceFile(path, text));
+        this.#recoveryPoint = this.#logEndOffset;
       }
     }
     this.#isComplete = true;
@@ -320,21 +424,21 @@ export class LogState {
   }
 
   async #flushNow(offset: number): Promise<void> {
-    if (this.life === 'failed') throw this.refusal();
+    if (this.#life === 'failed') throw this.refusal();
     // The log may have been truncated since the flush was requested.
-    const end = Math.min(offset, this.logEndOffset);
+    const end = Math.min(offset, this.#logEndOffset);
     try {
-      if (end > this.recoveryPoint) {
-        const from = this.segments.floor(this.recoveryPoint)?.[0];
-        for (const segment of [...this.segments.values(from, end)]) await segment.sync();
+      if (end > this.#recoveryPoint) {
+        const from = this.#segments.floor(this.#recoveryPoint)?.[0];
+        for (const segment of [...this.#segments.values(from, end)]) await segment.sync();
       }
       await this.#syncNames();
-      await this.#epochCheckpoint.write(this.logEndOffset);
+      await this.#epochCheckpoint.write(this.#logEndOffset);
     } catch (error) {
       throw this.fail(error, 'flush');
     }
-    this.lastFlushMs = this.#options.clock.now();
-    this.recoveryPoint = Math.max(this.recoveryPoint, end);
+    this.#lastFlushMs = this.#options.clock.now();
+    this.#recoveryPoint = Math.max(this.#recoveryPoint, end);
   }
 
   /**
@@ -357,18 +461,23 @@ export class LogState {
 
   /** Another log on the same disk failed. This log refuses everything from now on. */
   takeOffline(): void {
-    if (this.life === 'open') this.leave('failed');
+    if (this.#life === 'open') this.leave('failed');
+  }
+
+  /** Refuses new work. Readers may continue. */
+  markDeleted(): void {
+    this.#life = 'deleted';
   }
 
   /** Closes the log at once, without regard to waiting work. */
   leave(life: 'closed' | 'failed'): void {
-    this.life = life;
+    this.#life = life;
     this.#closeController?.abort();
   }
 
   /** Readers of a deleted log may continue. */
   get isReadable(): boolean {
-    return this.life === 'open' || this.life === 'deleted';
+    return this.#life === 'open' || this.#life === 'deleted';
   }
 
   /** Aborted by `leave`. Cancels the preparation of appends. */
@@ -385,7 +494,7 @@ export class LogState {
     for (const timer of this.#removals) timer.cancel();
     this.#removals.clear();
     this.tail.clear();
-    await Promise.all([...this.segments.values(), ...this.#doomed].map((segment) => segment.close()));
+    await Promise.all([...this.#segments.values(), ...this.#doomed].map((segment) => segment.close()));
   }
 
   async settle(): Promise<void> {
@@ -419,7 +528,7 @@ export class LogState {
         cause: error,
       },
     );
-    if (this.life !== 'failed') {
+    if (this.#life !== 'failed') {
       this.leave('failed');
       this.#options.logger.error(
         { log: this.name, err: error },
@@ -436,12 +545,12 @@ export class LogState {
   }
 
   refusal(): KafkaError {
-    const [error, what] = REFUSALS[this.life];
+    const [error, what] = REFUSALS[this.#life];
     return new KafkaError(error, `${this.name} ${what}`);
   }
 }
 
-const REFUSALS: Record<'open' | 'closed' | 'deleted' | 'failed', readonly [ErrorName, string]> = {
+const REFUSALS: Record<Life, readonly [ErrorName, string]> = {
   open: ['UNKNOWN_SERVER_ERROR', 'is open'],
   closed: ['NOT_LEADER_OR_FOLLOWER', 'is closed'],
   deleted: ['UNKNOWN_TOPIC_OR_PARTITION', 'was deleted'],

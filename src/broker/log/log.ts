@@ -44,6 +44,7 @@ export class Log {
   readonly tiered: TieredLog;
   readonly #options: LogOptions;
   readonly #state: LogState;
+  readonly #appender: Appender;
   readonly #reader: LogReader;
   readonly #shortener: LogShortener;
   readonly #queue: WorkQueue<PendingAppend>;
@@ -63,15 +64,15 @@ export class Log {
     this.topicPartition = options.topicPartition;
     this.#options = options;
     this.#state = new LogState(options, loaded);
-    this.#reader = new LogReader(this.#state, options.executor);
+    this.#reader = new LogReader(this.#state, () => this.tiered.requireRemote(), options.executor);
     this.#shortener = new LogShortener(this.#state, options);
     const writes = options.writes ?? new DiskWrites(options.clock);
-    const appender = new Appender(this.#state, options.clock, writes, options.room);
+    this.#appender = new Appender(this.#state, options.clock, writes, options.room);
     this.compactable = new CompactableLog(this.#state, (run) => this.#alone('compact', run));
     this.tiered = new TieredLog(this.#state, this.#shortener, options, (what, run) => this.#alone(what, run));
     this.#queue = new WorkQueue((appends) => {
       const successor: Log | undefined = this.#successor;
-      if (successor === undefined) return appender.appendAll(appends);
+      if (successor === undefined) return this.#appender.appendAll(appends);
       for (const append of appends) successor.#enqueue(append);
       return undefined;
     }, writes.schedule);
@@ -172,15 +173,14 @@ export class Log {
 
   /** Moves the high watermark within the log. On a follower it may decrease. */
   updateHighWatermark(offset: number): void {
-    this.#state.highWatermark = Math.min(Math.max(offset, this.#state.localStartOffset), this.#state.logEndOffset);
-    this.#state.producers.onHighWatermark(this.#state.highWatermark);
+    this.#state.updateHighWatermark(offset);
   }
 
   // Appending
 
   /** Calls `listener` after each write, before its appends are acknowledged. */
   watchAppends(listener: (bytes: number, messages: number) => void): void {
-    this.#state.onAppended = listener;
+    this.#appender.watch(listener);
   }
 
   /**
@@ -294,7 +294,7 @@ export class Log {
    */
   beginEpoch(epoch: number, role: 'leader' | 'follower', begun: (endOffset: number) => void = () => {}): void {
     const state = this.#state;
-    state.leaderEpoch = Math.max(state.leaderEpoch, epoch);
+    this.#appender.fenceEpochsBelow(epoch);
     this.#queue.step(() => {
       if (this.#successor !== undefined || state.life !== 'open') return;
       if (role === 'leader') state.epochs.assign(epoch, state.nextOffset);
@@ -386,7 +386,7 @@ export class Log {
   /** Prepares the log for deletion: refuses new work and renames the directory. Readers may continue until `abandon`. */
   moveAway(directory: string): Promise<void> {
     return this.#alone('delete', async () => {
-      this.#state.life = 'deleted';
+      this.#state.markDeleted();
       await this.#state.settle();
       await renameDirectory(this.#state.storage, directory);
     });

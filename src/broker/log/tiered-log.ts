@@ -1,4 +1,5 @@
 /** The operations of a log for tiered storage. Its oldest records may be only in a remote store (ADR 0058). */
+import { KafkaError } from '../../../protocol/errors.ts';
 import { decodeProducerSnapshot, encodeProducerSnapshot } from './appends/producer-snapshot.ts';
 import { ProducerState } from './appends/producer-state.ts';
 import { segmentFileName } from './directories/file-names.ts';
@@ -26,6 +27,7 @@ export class TieredLog {
   readonly #shortener: LogShortener;
   readonly #options: LogOptions;
   readonly #alone: Alone;
+  #remote: RemotePart | undefined;
   #lastTurn: Promise<unknown> | undefined;
 
   constructor(state: LogState, shortener: LogShortener, options: LogOptions, alone: Alone) {
@@ -37,16 +39,21 @@ export class TieredLog {
 
   /** Undefined if the topic is not tiered, or the broker has no store. */
   get remote(): RemotePart | undefined {
-    return this.#state.remote;
+    return this.#remote;
   }
 
   set remote(remote: RemotePart | undefined) {
-    this.#state.remote = remote;
+    this.#remote = remote;
   }
 
   /** `remote`, or throws REPLICA_NOT_AVAILABLE. */
   requireRemote(): RemotePart {
-    return this.#state.requireRemote();
+    if (this.#remote !== undefined) return this.#remote;
+    const why = 'this broker has not opened it: it is starting, or samsa.remote.storage is not set';
+    throw new KafkaError(
+      'REPLICA_NOT_AVAILABLE',
+      `old records of ${this.#state.name} are in remote storage, and ${why}`,
+    );
   }
 
   get epochs(): Pick<LeaderEpochs, 'entries' | 'version'> {
@@ -61,7 +68,8 @@ export class TieredLog {
 
   /** The end of the local records that are also in the store. Empty segments, which compaction leaves, are never copied. */
   copiedUntil(): number {
-    const { remote, logStartOffset, localStartOffset } = this.#state;
+    const { logStartOffset, localStartOffset } = this.#state;
+    const remote = this.#remote;
     if (remote === undefined) return logStartOffset;
     let until = remote.copiedUntil(localStartOffset);
     for (const { segment, nextOffset } of this.sealedFrom(until)) {

@@ -245,3 +245,5 @@ function splitBranch<K, V>(branch: Branch<K, V>): { separator: K; right: Branch<
   const separator = keys.shift()!;
   return { separator, right: { isLeaf: false, keys, children: branch.children.splice(middle + 1) } };
 }
+
+export type ReadonlyOrderedMap<K, V> = Omit<OrderedMap<K, V>, 'set' | 'delete' | 'clear'>;

@@ -73,12 +73,24 @@ export class Appender {
   readonly #writes: DiskWrites;
   readonly #room: DiskSpace | undefined;
   #rollOffset = 0;
+  /** The epoch of the current leader, as set by `Log.beginEpoch`. Appends of earlier epochs are refused. */
+  #leaderEpoch = -1;
+  #onAppended: (bytes: number, messages: number) => void = () => {};
 
   constructor(log: LogState, clock: Clock, writes: DiskWrites, room: DiskSpace | undefined) {
     this.#log = log;
     this.#clock = clock;
     this.#writes = writes;
     this.#room = room;
+  }
+
+  /** See `Log.watchAppends`. */
+  watch(listener: (bytes: number, messages: number) => void): void {
+    this.#onAppended = listener;
+  }
+
+  fenceEpochsBelow(leaderEpoch: number): void {
+    this.#leaderEpoch = Math.max(this.#leaderEpoch, leaderEpoch);
   }
 
   /** Stages and writes all waiting appends. Returns undefined if this needed no waiting. */
@@ -136,11 +148,11 @@ export class Appender {
 
   /** The leader may have changed while the append was queued. */
   #checkEpoch(leaderEpoch: number): void {
-    const { leaderEpoch: current, name } = this.#log;
+    const current = this.#leaderEpoch;
     if (leaderEpoch >= current) return;
     throw new KafkaError(
       'NOT_LEADER_OR_FOLLOWER',
-      `leader epoch ${leaderEpoch} of ${name} ended before this append was written; the epoch is now ${current}`,
+      `leader epoch ${leaderEpoch} of ${this.#log.name} ended before this append was written; the epoch is now ${current}`,
     );
   }
 
@@ -177,7 +189,7 @@ export class Appender {
       ({ nextOffset } = batch);
       this.#book(batch);
     }
-    this.#log.nextOffset = nextOffset;
+    this.#log.stageUntil(nextOffset);
     return {
       pending,
       info: {
@@ -216,7 +228,7 @@ export class Appender {
       const { partitionLeaderEpoch, baseOffset } = batch;
       if (partitionLeaderEpoch > (epochs.latest?.epoch ?? -1)) epochs.assign(partitionLeaderEpoch, baseOffset);
     }
-    this.#log.nextOffset = last.nextOffset;
+    this.#log.stageUntil(last.nextOffset);
     return {
       pending,
       info: {
@@ -299,8 +311,7 @@ export class Appender {
       if (appended === null) continue;
       this.#log.tail.append(info.baseOffset, info.lastOffset + 1, appended, pending.source.origin === 'coordinator');
     }
-    const messages = this.#log.nextOffset - this.#log.logEndOffset;
-    this.#log.logEndOffset = this.#log.nextOffset;
+    const messages = this.#log.publishStaged();
     if (this.#log.logEndOffset - this.#log.recoveryPoint < this.#log.config.flushMessages) {
       this.#committed(staged, bytes, messages);
       return undefined;
@@ -314,7 +325,7 @@ export class Appender {
   /** Moves the high watermark once for the whole write, before the first acknowledgement. */
   #committed(staged: readonly StagedAppend[], bytes: number, messages: number): void {
     try {
-      this.#log.onAppended(bytes, messages);
+      this.#onAppended(bytes, messages);
     } catch (error) {
       this.#log.onListenerError(error);
     }

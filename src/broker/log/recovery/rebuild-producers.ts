@@ -1,5 +1,5 @@
 /** Rebuilds the producer state of a log from its snapshots and batches. */
-import type { OrderedMap } from '../../../common/collections/ordered-map.ts';
+import type { ReadonlyOrderedMap } from '../../../common/collections/ordered-map.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import { isExpired } from '../appends/producer-entry.ts';
 import { decodeProducerSnapshot } from '../appends/producer-snapshot.ts';
@@ -11,7 +11,7 @@ import type { LogStorage } from '../segments/segment-files.ts';
 export interface RebuildOptions {
   readonly producers: ProducerState;
   readonly storage: LogStorage;
-  readonly segments: OrderedMap<number, Segment>;
+  readonly segments: ReadonlyOrderedMap<number, Segment>;
   readonly snapshots: Set<number>;
   readonly logStartOffset: number;
   readonly offset: number;
