@@ -4,10 +4,10 @@ import type { Cluster } from '../client/cluster.ts';
 import { errorOf, throwIfFailed } from '../client/errors.ts';
 import { describeLogDirs, type LogDir } from '../client/log-dirs.ts';
 import { partitionName } from '../client/offsets.ts';
+import { sleep } from '../common/async/sleep.ts';
 import type { Layout, Plan, Search } from './balancer/layout.ts';
 import { excludedBrokers } from './excluded-brokers.ts';
 import { describeBrokers, sizesIn } from './health/cluster-health.ts';
-import { pause } from './reassignments.ts';
 import { listReassignments } from './replicas.ts';
 
 /** Moves leave a tenth of each disk free, and at most this. */
@@ -75,7 +75,7 @@ export async function sampleLayout(cluster: Cluster, sampleMs: number, signal: A
   const first = await readLayout(cluster);
   if (sampleMs === 0) return first;
   const startMs = clock.monotonic();
-  await pause(cluster, signal, sampleMs);
+  await sleep(cluster.ports.clock, sampleMs, signal);
   const { brokers, partitions } = await readLayout(cluster);
   const seconds = (clock.monotonic() - startMs) / 1000;
   const earlier = new Map(first.partitions.map((each) => [partitionName(each), each.bytes]));

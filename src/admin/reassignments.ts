@@ -3,7 +3,7 @@ import { KafkaError } from '../../protocol/errors.ts';
 import type { Cluster, TopicMetadata, TopicPartition } from '../client/cluster.ts';
 import { isNearlyFull } from '../client/log-dirs.ts';
 import { partitionName } from '../client/offsets.ts';
-import { sleep } from '../common/platform/clock.ts';
+import { sleep } from '../common/async/sleep.ts';
 import type { Move } from './balancer/layout.ts';
 import { sizesIn } from './health/cluster-health.ts';
 import { askForLogDirs } from './health/log-dir-health.ts';
@@ -77,7 +77,7 @@ export async function carryOut(cluster: Cluster, moves: readonly Transfer[], opt
     const { clock } = cluster.ports;
     let dueMs = 0;
     for (const next of batchesOf(moves, bytesPerSecond)) {
-      if (dueMs > clock.monotonic()) await pause(cluster, signal, dueMs - clock.monotonic());
+      if (dueMs > clock.monotonic()) await sleep(cluster.ports.clock, dueMs - clock.monotonic(), signal);
       signal.throwIfAborted();
       dueMs = clock.monotonic() + (1000 * next.length) / smallMovesPerSecond(bytesPerSecond);
       const outdated = await cluster.retrying(() => outdatedOf(cluster, next));
@@ -161,17 +161,12 @@ export async function awaitMoves(
   onWait: (count: number) => void,
   isChosen: (each: TopicPartition) => boolean = () => true,
 ): Promise<void> {
-  for (let told = 0; ; await pause(cluster, signal, POLL_MS)) {
+  for (let told = 0; ; await sleep(cluster.ports.clock, POLL_MS, signal)) {
     const { length } = (await cluster.retrying(() => listReassignments(cluster))).filter(isChosen);
     if (length === 0) return;
     if (length !== told) onWait(length);
     told = length;
   }
-}
-
-/** Rejects when the signal is aborted. */
-export function pause({ ports }: Cluster, signal: AbortSignal, ms: number): Promise<void> {
-  return sleep(ports.clock, ms, signal);
 }
 
 /** Cancels moves as `cancelMoves` does. A partition that somebody else has given another target goes on moving. */
@@ -208,7 +203,7 @@ async function awaitBatch(cluster: Cluster, batch: readonly Transfer[], options:
   const left = new Set(batch);
   /** When a move was last seen with all that it needs. */
   const wellMs = new Map(batch.map((move) => [move, clock.monotonic()]));
-  for (let inspectedMs = clock.monotonic(); ; await pause(cluster, signal, POLL_MS)) {
+  for (let inspectedMs = clock.monotonic(); ; await sleep(cluster.ports.clock, POLL_MS, signal)) {
     const ongoing = new Set((await cluster.retrying(() => listReassignments(cluster))).map(partitionName));
     const ended = [...left].filter((move) => !ongoing.has(partitionName(move)));
     if (ended.length > 0) {
@@ -272,7 +267,7 @@ async function inspect(cluster: Cluster, moves: readonly Transfer[]) {
 /** A reassignment also ends when somebody cancels it. */
 async function expectArrived(cluster: Cluster, moves: readonly Transfer[], signal: AbortSignal): Promise<void> {
   const { clock } = cluster.ports;
-  for (const endMs = clock.monotonic() + METADATA_LAG_MS; ; await pause(cluster, signal, POLL_MS)) {
+  for (const endMs = clock.monotonic() + METADATA_LAG_MS; ; await sleep(cluster.ports.clock, POLL_MS, signal)) {
     const [astray] = await cluster.retrying(() =>
       movesWhere(cluster, moves, ({ to }, { replicaNodes }) => to.join() !== replicaNodes.join()),
     );

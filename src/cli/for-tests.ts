@@ -4,6 +4,7 @@ import { resolve } from 'node:path';
 import type { BrokerConfig } from '../broker/config/broker-config.ts';
 import { Broker } from '../broker/node/broker.ts';
 import { createFacade } from '../broker/node/create-facade.ts';
+import { Mutex } from '../common/async/mutex.ts';
 import { AdjustableClock } from '../common/platform/adjustable-clock.ts';
 import { MemoryFileSystem } from '../common/platform/files/memory-file-system.ts';
 import type { Logger } from '../common/platform/logging/logger.ts';
@@ -45,20 +46,18 @@ export async function runForTests(config: BrokerConfig, logger: Logger, onFatal:
       return held === undefined ? goOn() : held.then(goOn);
     },
   });
-  let resetDone: Promise<void> = Promise.resolve();
+  const resets = new Mutex();
   const controls = (http: () => HttpServer): TestControls => ({
     clock,
     // `inject` validates the fault.
     inject: (fault) => faults.inject(fault as Fault),
     clearFaults: () => faults.clear(),
     reset() {
-      const reset = resetDone.then(async () => {
+      return resets.run(async () => {
         faults.abandon();
         await http().reset();
         earlierTopics.add(await broker.reset());
       });
-      resetDone = reset.catch(() => {});
-      return reset;
     },
   });
   return {

@@ -2,6 +2,7 @@ import { ErrorCode, isRetriable, KafkaError } from '../../protocol/errors.ts';
 import { metadataRequest, metadataResponse } from '../../protocol/schema/03-metadata.ts';
 import { findCoordinatorRequest, findCoordinatorResponse } from '../../protocol/schema/10-find-coordinator.ts';
 import type { Decoded, Encodable, Message } from '../../protocol/schema/table.ts';
+import { exponentialBackoff, retry } from '../common/async/retry.ts';
 import { hostAndPort } from '../common/net/address.ts';
 import { ConnectionError } from '../common/net/client-socket.ts';
 import { type Api, BrokerConnection, type ClientPorts, type SendOptions } from './broker-connection.ts';
@@ -228,27 +229,26 @@ export class Cluster {
    * connections. After `patienceMs` (default: `default.api.timeout.ms`) it rejects with the last error. If no
    * connection has ever succeeded, it rejects at once, since the address is probably wrong.
    */
-  async retrying<T>(work: () => Promise<T>, patienceMs = this.config.apiTimeoutMs): Promise<T> {
+  retrying<T>(work: () => Promise<T>, patienceMs = this.config.apiTimeoutMs): Promise<T> {
     const { clock, onTrouble } = this.ports;
     const startMs = clock.monotonic();
     const endMs = startMs + patienceMs;
     let isTold = onTrouble === undefined;
-    for (let backoffMs = FIRST_BACKOFF_MS; ; backoffMs = Math.min(backoffMs * 2, this.config.retryBackoffMaxMs)) {
-      try {
-        return await work();
-      } catch (failure) {
-        const isFinal =
-          !mayPass(failure) ||
-          failure instanceof UnknownTopicError ||
-          (failure instanceof ConnectionError && !this.#hasConnected);
-        if (isFinal || this.#isClosed || clock.monotonic() + backoffMs > endMs) throw failure;
-        if (!isTold && clock.monotonic() - startMs >= TROUBLE_AFTER_MS) {
-          isTold = true;
-          onTrouble?.(failure);
-        }
-        await new Promise<void>((resolve) => clock.after(backoffMs, resolve));
+    return retry(clock, work, (failure, retries) => {
+      // The first backoff is not capped.
+      const maxMs = retries === 0 ? FIRST_BACKOFF_MS : this.config.retryBackoffMaxMs;
+      const backoffMs = exponentialBackoff(FIRST_BACKOFF_MS, maxMs, retries);
+      const isFinal =
+        !mayPass(failure) ||
+        failure instanceof UnknownTopicError ||
+        (failure instanceof ConnectionError && !this.#hasConnected);
+      if (isFinal || this.#isClosed || clock.monotonic() + backoffMs > endMs) throw failure;
+      if (!isTold && clock.monotonic() - startMs >= TROUBLE_AFTER_MS) {
+        isTold = true;
+        onTrouble?.(failure);
       }
-    }
+      return backoffMs;
+    });
   }
 
   get isClosed(): boolean {

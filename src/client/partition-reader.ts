@@ -1,4 +1,5 @@
 import { KafkaError } from '../../protocol/errors.ts';
+import { sleep } from '../common/async/sleep.ts';
 import { type Cluster, mayPass, TROUBLE_AFTER_MS } from './cluster.ts';
 import { type FetchedPartition, Fetcher } from './fetch.ts';
 import {
@@ -129,7 +130,7 @@ export class PartitionReader {
       onTrouble?.(failure);
     }
     const isIdle = batches.every(({ messages }) => messages.length === 0);
-    if (isIdle) await new Promise<void>((resolve) => clock.after(BACKOFF_MS, resolve));
+    if (isIdle) await sleep(clock, BACKOFF_MS);
     return batches;
   }
 

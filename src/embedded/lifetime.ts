@@ -1,8 +1,9 @@
+import { Mutex } from '../common/async/mutex.ts';
+
 /** The resets of an embedded broker or cluster, one after another, and its end. */
 export class Lifetime {
   readonly #what: 'broker' | 'cluster';
-  /** The latest reset. */
-  #resetDone: Promise<void> = Promise.resolve();
+  readonly #resets = new Mutex();
   #closing: Promise<void> | undefined;
 
   constructor(what: 'broker' | 'cluster') {
@@ -17,14 +18,12 @@ export class Lifetime {
   /** Calls `work` when earlier resets are done. Rejects after `close`. */
   async reset(work: () => Promise<void>): Promise<void> {
     this.expectOpen();
-    const done = this.#resetDone.then(work);
-    this.#resetDone = done.catch(() => {});
-    return done;
+    return this.#resets.run(work);
   }
 
   /** Calls `work` the first time, with a promise that resolves when no reset is running. */
   close(work: (resetDone: Promise<void>) => Promise<void>): Promise<void> {
-    this.#closing ??= work(this.#resetDone);
+    this.#closing ??= work(this.#resets.settled());
     return this.#closing;
   }
 }

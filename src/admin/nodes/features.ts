@@ -4,6 +4,7 @@ import { apiVersionsRequest, apiVersionsResponse } from '../../../protocol/schem
 import { updateFeaturesRequest, updateFeaturesResponse } from '../../../protocol/schema/57-update-features.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { throwIfFailed } from '../../client/errors.ts';
+import { retry } from '../../common/async/retry.ts';
 
 const API_VERSIONS = [apiVersionsRequest, apiVersionsResponse] as const;
 const UPDATE_FEATURES = [updateFeaturesRequest, updateFeaturesResponse] as const;
@@ -67,17 +68,14 @@ export async function changeFeatures(cluster: Cluster, { direction, release, lev
   return changes;
 }
 
-async function whenVotersAreKnown({ ports: { clock } }: Cluster, update: () => Promise<void>): Promise<void> {
-  for (const endMs = clock.monotonic() + VOTERS_TIMEOUT_MS; ; ) {
-    try {
-      return await update();
-    } catch (cause) {
-      if (!(cause instanceof KafkaError && cause.message.includes(VOTERS_UNKNOWN))) throw cause;
-      if (clock.monotonic() >= endMs) {
-        const advice = 'All voters must run; `samsa cluster controllers` shows them.';
-        throw new KafkaError(cause.error, `${cause.message}. ${advice}`, { cause });
-      }
+function whenVotersAreKnown({ ports: { clock } }: Cluster, update: () => Promise<void>): Promise<void> {
+  const endMs = clock.monotonic() + VOTERS_TIMEOUT_MS;
+  return retry(clock, update, (cause) => {
+    if (!(cause instanceof KafkaError && cause.message.includes(VOTERS_UNKNOWN))) throw cause;
+    if (clock.monotonic() >= endMs) {
+      const advice = 'All voters must run; `samsa cluster controllers` shows them.';
+      throw new KafkaError(cause.error, `${cause.message}. ${advice}`, { cause });
     }
-    await new Promise<void>((resolve) => clock.after(VOTERS_POLL_MS, resolve));
-  }
+    return VOTERS_POLL_MS;
+  });
 }

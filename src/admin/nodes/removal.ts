@@ -4,6 +4,7 @@ import type { Cluster } from '../../client/cluster.ts';
 import { throwIfFailed } from '../../client/errors.ts';
 import { describeLogDirs } from '../../client/log-dirs.ts';
 import { partitionName } from '../../client/offsets.ts';
+import { sleep } from '../../common/async/sleep.ts';
 import { type Preview, planAndMove, type RunOptions } from '../balance.ts';
 import type { Plan } from '../balancer/layout.ts';
 import { planRemoval } from '../balancer/plan.ts';
@@ -11,7 +12,7 @@ import { setExcluded } from '../excluded-brokers.ts';
 import { quorumOf, replicaOf } from '../health/controllers.ts';
 import { isSilent } from '../health/quorum-health.ts';
 import { planned, readLayout } from '../layout.ts';
-import { cancelMoves, pause } from '../reassignments.ts';
+import { cancelMoves } from '../reassignments.ts';
 import {
   checkMachineCanLeave,
   checkQuorum,
@@ -60,7 +61,7 @@ export async function removeNode(
     if (!wait) return 'empty';
     onEvent({ type: 'step', text: 'waiting until it has stopped' });
     do {
-      await pause(cluster, signal, POLL_MS);
+      await sleep(cluster.ports.clock, POLL_MS, signal);
       // New topics get replicas on it as long as it runs.
       if (await hasReplicas(cluster, id)) await empty(cluster, id, options);
     } while (await isRunning());
@@ -68,7 +69,7 @@ export async function removeNode(
   if (await hasReplicas(cluster, id)) await empty(cluster, id, options);
   // A node's controller stops after its broker, and would register again until then.
   for (let ms = 0; ms < STOP_TIMEOUT_MS && (await followsQuorum(cluster, id)); ms += POLL_MS) {
-    await pause(cluster, signal, POLL_MS);
+    await sleep(cluster.ports.clock, POLL_MS, signal);
   }
   await takeVote(cluster, id, options);
   await unregister(cluster, id);
@@ -125,7 +126,7 @@ async function empty(cluster: Cluster, id: number, options: RunOptions): Promise
     }
     await planAndMove(cluster, () => planEmptying(cluster, id), options);
     if (!(await hasReplicas(cluster, id))) return;
-    await pause(cluster, options.signal, POLL_MS);
+    await sleep(cluster.ports.clock, POLL_MS, options.signal);
   }
 }
 

@@ -7,6 +7,7 @@ import type { Address } from '../../client/client-config.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { describeLogDirs } from '../../client/log-dirs.ts';
 import { partitionName } from '../../client/offsets.ts';
+import { sleep } from '../../common/async/sleep.ts';
 import type { RunOptions } from '../balance.ts';
 import type { PartitionLayout } from '../balancer/layout.ts';
 import { bytesOf } from '../balancer/shares.ts';
@@ -16,7 +17,6 @@ import { count, type Finding } from '../health/finding.ts';
 import { isSilent } from '../health/quorum-health.ts';
 import { readLayout } from '../layout.ts';
 import { removeMoveThrottles, throttleMoves } from '../reassignment-throttles.ts';
-import { pause } from '../reassignments.ts';
 import { addController } from './controllers.ts';
 import { membershipOf } from './membership.ts';
 import { someOf } from './removal.ts';
@@ -81,7 +81,7 @@ export async function replaceNode(
   const { isRunning, findings } = await planReplacement(cluster, id);
   for (const finding of findings) onEvent({ type: 'finding', finding });
   if (!isRunning) onEvent({ type: 'step', text: `start node ${id} with an empty disk now; waiting until it runs` });
-  while (!(await membershipOf(cluster, id)).isRunning) await pause(cluster, signal, POLL_MS);
+  while (!(await membershipOf(cluster, id)).isRunning) await sleep(cluster.ports.clock, POLL_MS, signal);
   // The vote comes first, because the quorum can lose one node less until then.
   await moveVote(cluster, id, options);
   await awaitReplicas(cluster, id, options);
@@ -101,7 +101,7 @@ async function moveVote(
   const { nodes } = await cluster.retrying(() => quorumOf(cluster));
   // A broker tells the address itself.
   const earlier = isBroker ? undefined : nodes.find(({ nodeId }) => nodeId === id)?.listeners[0];
-  for (; await hasDeadVote(cluster, id); await pause(cluster, signal, POLL_MS)) {
+  for (; await hasDeadVote(cluster, id); await sleep(cluster.ports.clock, POLL_MS, signal)) {
     const { isNeeded } = await addController(cluster, id, {
       address: address ?? earlier,
       dryRun: false,
@@ -140,7 +140,7 @@ async function awaitReplicas(
   try {
     await cluster.retrying(() => throttleMoves(cluster, moves, bytesPerSecond, true));
     for (let left = all; left.length > 0; ) {
-      await pause(cluster, signal, POLL_MS);
+      await sleep(cluster.ports.clock, POLL_MS, signal);
       left = await behind();
       const sizes = sizesIn(await cluster.retrying(async () => describeLogDirs(await cluster.broker(id))));
       const missing = left.reduce(

@@ -1,5 +1,6 @@
 /** The configs of a share group that the leaders of its partitions act on. */
 
+import { exponentialBackoff } from '../../common/async/retry.ts';
 import type { Settings } from '../../common/config/settings.ts';
 import { groupDefault, groupNumber } from './group-config.ts';
 
@@ -63,7 +64,7 @@ export function redeliveryDelayMs({ backoff }: ShareGroupSettings, deliveryCount
   if (backoff === undefined) return 0;
   const { firstMs, maxMs, grows } = backoff;
   if (!grows) return Math.min(firstMs, maxMs);
-  const delayMs = Math.min(firstMs * 2 ** (deliveryCount - 1), maxMs);
+  const delayMs = exponentialBackoff(firstMs, maxMs, deliveryCount - 1);
   return Math.min(delayMs * (1 - JITTER + 2 * JITTER * chance), maxMs);
 }
 

@@ -5,6 +5,7 @@
 import { setMaxListeners } from 'node:events';
 import { dirname } from 'node:path';
 import { type ErrorName, KafkaError } from '../../../protocol/errors.ts';
+import { Mutex } from '../../common/async/mutex.ts';
 import type { OrderedMap, ReadonlyOrderedMap } from '../../common/collections/ordered-map.ts';
 import type { WriteBatch } from '../../common/platform/files/write-batch.ts';
 import { systemRandom } from '../../common/platform/random.ts';
@@ -53,7 +54,7 @@ export class LogState {
   /** Sealed segments whose index files are not durable yet, the oldest first. */
   readonly #sealing = new Set<Segment>();
   #closeController: AbortController | undefined;
-  #flushing: Promise<void> = Promise.resolve();
+  readonly #flushes = new Mutex();
   readonly #epochCheckpoint: LeaderEpochCheckpoint;
   /** Everything was written for a clean stop. */
   #isComplete = false;
@@ -409,18 +410,12 @@ export class LogState {
   }
 
   flushTo(offset: number): Promise<void> {
-    const flushed = this.#flushing.then(() => this.#flushNow(offset));
-    // The next flush waits for this one even if it fails. The caller handles the failure.
-    this.#flushing = flushed.catch(() => {});
-    return flushed;
+    return this.#flushes.run(() => this.#flushNow(offset));
   }
 
   /** Truncates the log between flushes. Otherwise a running flush would report removed records as durable. */
   betweenFlushes(cut: () => Promise<void>): Promise<void> {
-    const done = this.#flushing.then(cut);
-    // The caller handles the failure.
-    this.#flushing = done.catch(() => {});
-    return done;
+    return this.#flushes.run(cut);
   }
 
   async #flushNow(offset: number): Promise<void> {
@@ -499,7 +494,7 @@ export class LogState {
 
   async settle(): Promise<void> {
     while (this.#background.size > 0) await Promise.all(this.#background);
-    await this.#flushing;
+    await this.#flushes.settled();
   }
 
   /** Resolves when current background work has ended, mainly the writing of index files. */

@@ -1,5 +1,6 @@
 /** The operations of a log for tiered storage. Its oldest records may be only in a remote store (ADR 0058). */
 import { KafkaError } from '../../../protocol/errors.ts';
+import { Mutex } from '../../common/async/mutex.ts';
 import { decodeProducerSnapshot, encodeProducerSnapshot } from './appends/producer-snapshot.ts';
 import { ProducerState } from './appends/producer-state.ts';
 import { segmentFileName } from './directories/file-names.ts';
@@ -28,7 +29,8 @@ export class TieredLog {
   readonly #options: LogOptions;
   readonly #alone: Alone;
   #remote: RemotePart | undefined;
-  #lastTurn: Promise<unknown> | undefined;
+  /** For work that depends on the first segment. */
+  readonly #mutex = new Mutex();
 
   constructor(state: LogState, shortener: LogShortener, options: LogOptions, alone: Alone) {
     this.#state = state;
@@ -137,7 +139,7 @@ export class TieredLog {
 
   /** What a copy of this log needs to begin with the same segment. */
   localStart(): Promise<LocalStart> {
-    return this.#inTurn(async () => {
+    return this.#mutex.run(async () => {
       const offset = this.#state.segments.first()![0];
       const producerSnapshot = await this.settleAt(offset);
       const { logStartOffset, epochs } = this.#state;
@@ -166,7 +168,7 @@ export class TieredLog {
    * @param mayRoll whether an active segment beyond the local limits is sealed, so that it can be copied
    */
   deleteOldSegments(mayRoll: boolean): Promise<number> {
-    if (this.#state.config.tiering?.isCopying === true) return this.#inTurn(() => this.#deleteCopied(mayRoll));
+    if (this.#state.config.tiering?.isCopying === true) return this.#mutex.run(() => this.#deleteCopied(mayRoll));
     return this.#alone('delete old segments of', () => this.#shortener.deleteOldSegments());
   }
 
@@ -192,13 +194,5 @@ export class TieredLog {
     if (goes.length === 0 || !isUnchanged()) return 0;
     await this.settleAt(endOf(goes.at(-1)!));
     return this.#alone('delete old segments of', async () => (isUnchanged() ? this.#shortener.removeOldest(goes) : 0));
-  }
-
-  /** Runs work that depends on the first segment, one piece after another. */
-  #inTurn<T>(run: () => Promise<T>): Promise<T> {
-    const done = (this.#lastTurn ?? Promise.resolve()).then(run);
-    // The caller handles the failure.
-    this.#lastTurn = done.catch(() => {});
-    return done;
   }
 }

@@ -4,6 +4,9 @@
  * `BrokerLifecycleManager`.
  */
 import { type ErrorName, KafkaError } from '../../../protocol/errors.ts';
+import { Mutex } from '../../common/async/mutex.ts';
+import { retry } from '../../common/async/retry.ts';
+import { sleep } from '../../common/async/sleep.ts';
 import type { Clock, Timer } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import { type Random, randomUuid } from '../../common/platform/random.ts';
@@ -65,8 +68,8 @@ export class BrokerLifecycle {
   #wantFence = true;
   #wantShutDown = false;
   #offlineDirectories: readonly string[] = [];
-  /** The last heartbeat. Only one is sent at a time, so that the controller receives them in order. */
-  #last: Promise<unknown> = Promise.resolve();
+  /** Only one heartbeat is sent at a time, so that the controller receives them in order. */
+  readonly #heartbeats = new Mutex();
   #timer: Timer | undefined;
   #isOver = false;
 
@@ -121,7 +124,7 @@ export class BrokerLifecycle {
   async unfence(): Promise<void> {
     const { metadata } = this.#options;
     this.#wantFence = false;
-    while ((await this.#response()).isFenced) await this.#pause();
+    while ((await this.#response()).isFenced) await sleep(this.#options.clock, IMPATIENT_MS);
     await metadata.applied(({ brokers }) => brokers.get(metadata.nodeId)?.fenced !== true);
   }
 
@@ -167,28 +170,25 @@ export class BrokerLifecycle {
         logger.warn({}, `other brokers did not take over all partitions within ${waited}; the broker stops anyway`);
         return;
       }
-      if (sent > 1) await this.#pause();
+      if (sent > 1) await sleep(this.#options.clock, IMPATIENT_MS);
     }
   }
 
   /** There may be no controller yet, or the session of the broker's previous run may still last. */
-  async #register(registration: BrokerRegistrationRequest): Promise<number> {
+  #register(registration: BrokerRegistrationRequest): Promise<number> {
     const { controller, clock, logger, heartbeatIntervalMs, registrationTimeoutMs } = this.#options;
     const deadlineMs = clock.monotonic() + registrationTimeoutMs;
-    for (;;) {
-      try {
-        return (await controller.registerBroker(registration)).brokerEpoch;
-      } catch (failure) {
-        if (!(failure instanceof KafkaError && MAY_PASS.includes(failure.error)) || clock.monotonic() >= deadlineMs)
-          throw failure;
-        const reason =
-          failure.error === 'DUPLICATE_BROKER_REGISTRATION'
-            ? ': another one with this node.id runs, or has just ended. Each node needs its own'
-            : '';
-        logger.info({ err: failure }, `registering the broker failed; retrying${reason}`);
-      }
-      await this.#pause(heartbeatIntervalMs);
-    }
+    const register = async () => (await controller.registerBroker(registration)).brokerEpoch;
+    return retry(clock, register, (failure) => {
+      if (!(failure instanceof KafkaError && MAY_PASS.includes(failure.error)) || clock.monotonic() >= deadlineMs)
+        throw failure;
+      const reason =
+        failure.error === 'DUPLICATE_BROKER_REGISTRATION'
+          ? ': another one with this node.id runs, or has just ended. Each node needs its own'
+          : '';
+      logger.info({ err: failure }, `registering the broker failed; retrying${reason}`);
+      return heartbeatIntervalMs;
+    });
   }
 
   /**
@@ -238,9 +238,7 @@ export class BrokerLifecycle {
   }
 
   #beat(): Promise<HeartbeatResult> {
-    const beat = this.#last.then(() => this.#send());
-    this.#last = beat.catch(() => {});
-    return beat;
+    return this.#heartbeats.run(() => this.#send());
   }
 
   #cordonedDirectories(): string[] {
@@ -279,10 +277,6 @@ export class BrokerLifecycle {
         logger[level]({ err }, 'a heartbeat to the controller failed; the next one follows');
       });
     this.#timer = clock.after(delayMs, beat, 'upkeep');
-  }
-
-  #pause(ms = IMPATIENT_MS): Promise<void> {
-    return new Promise((resolve) => this.#options.clock.after(ms, resolve));
   }
 }
 

@@ -9,6 +9,7 @@ import { describeQuorumRequest, describeQuorumResponse } from '../../../protocol
 import { describeClusterRequest, describeClusterResponse } from '../../../protocol/schema/60-describe-cluster.ts';
 import type { Address } from '../../client/client-config.ts';
 import type { BrokerLink } from '../../client/connection-pool.ts';
+import { sleep } from '../../common/async/sleep.ts';
 import { hostAndPort } from '../../common/net/address.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
@@ -87,7 +88,7 @@ export async function foundOrJoin(node: NewController, ports: ClusterBootstrapPo
         said = decision;
         logger.warn({}, `this node is new and belongs to no cluster yet: ${decision}`);
       }
-      await new Promise<void>((resolve) => void clock.after(RETRY_MS, resolve));
+      await sleep(clock, RETRY_MS);
       signal.throwIfAborted();
     }
   } finally {

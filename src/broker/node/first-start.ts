@@ -4,6 +4,7 @@
  * its controllers, so that there is never a second one (ADR 0035).
  */
 import { createHash } from 'node:crypto';
+import { sleep } from '../../common/async/sleep.ts';
 import { ConfigError } from '../../common/config/config-error.ts';
 import { hostAndPort } from '../../common/net/address.ts';
 import type { Network } from '../../common/platform/network/network.ts';
@@ -114,7 +115,7 @@ async function askForId(
         logger[level]({ err }, `the controller at ${name} does not answer yet; this node waits for its cluster`);
       }
     }
-    await new Promise<void>((resolve) => void clock.after(RETRY_MS, resolve));
+    await sleep(clock, RETRY_MS);
     signal.throwIfAborted();
   }
 }

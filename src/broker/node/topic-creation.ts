@@ -1,5 +1,6 @@
 import { type ErrorName, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
-import type { Clock, Timer } from '../../common/platform/clock.ts';
+import { waitAtMost } from '../../common/async/sleep.ts';
+import type { Clock } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import { RepeatedWarnings } from '../../common/platform/logging/repeated-warnings.ts';
 import type { Coordinators, CoordinatorTopic } from '../coordinator/coordinators.ts';
@@ -108,14 +109,9 @@ export class TopicCreation implements TopicCreationPort {
   }
 
   /** Waits for a limited time, because a topic may be deleted again meanwhile. */
-  async #applied(isAwaited: (image: MetadataImage) => boolean): Promise<void> {
+  #applied(isAwaited: (image: MetadataImage) => boolean): Promise<void> {
     const { clock, applied } = this.#options;
-    let timer: Timer | undefined;
-    const late = new Promise<void>((resolve) => {
-      timer = clock.after(KNOWN_WITHIN_MS, resolve);
-    });
-    await Promise.race([applied(isAwaited), late]);
-    timer?.cancel();
+    return waitAtMost(clock, KNOWN_WITHIN_MS, applied(isAwaited));
   }
 
   async #refusalOf(topic: CreatableTopic): Promise<KafkaError | null> {

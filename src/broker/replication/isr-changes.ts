@@ -3,6 +3,7 @@
  * controller has decided. Corresponds to Kafka's `AlterPartitionManager`.
  */
 import { type ErrorName, KafkaError } from '../../../protocol/errors.ts';
+import { exponentialBackoff } from '../../common/async/retry.ts';
 import type { Clock, Timer } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import type {
@@ -50,8 +51,7 @@ export class IsrChanges {
   #waiting: Waiting[] = [];
   #isSending = false;
   #retry: Timer | undefined;
-  /** Doubles with each request that fails. */
-  #retryMs = FIRST_RETRY_MS;
+  #retries = 0;
   #isStopped = false;
 
   constructor(options: IsrChangesOptions) {
@@ -80,11 +80,11 @@ export class IsrChanges {
     void this.#request(sent).then((undecided) => {
       this.#waiting.unshift(...undecided);
       if (undecided.length === 0) {
-        this.#retryMs = FIRST_RETRY_MS;
+        this.#retries = 0;
         this.#goOn();
       } else if (!this.#isStopped) {
-        this.#retry = this.#options.clock.after(this.#retryMs, () => this.#goOn());
-        this.#retryMs = Math.min(2 * this.#retryMs, SLOWEST_RETRY_MS);
+        const backoffMs = exponentialBackoff(FIRST_RETRY_MS, SLOWEST_RETRY_MS, this.#retries++);
+        this.#retry = this.#options.clock.after(backoffMs, () => this.#goOn());
       }
     });
   }

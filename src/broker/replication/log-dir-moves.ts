@@ -3,7 +3,9 @@
  * `ReplicaAlterLogDirsThread`.
  */
 
-import { type Clock, sleep } from '../../common/platform/clock.ts';
+import { Mutex } from '../../common/async/mutex.ts';
+import { sleep } from '../../common/async/sleep.ts';
+import type { Clock } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import type { TopicPartition } from '../log/directories/file-names.ts';
 import { CopyOutdated, LogCopy } from '../log/directories/log-copy.ts';
@@ -26,8 +28,8 @@ export class LogDirMoves {
   readonly #options: LogDirMovesOptions;
   readonly #throttle: Throttle;
   readonly #running = new Map<string, { readonly abort: AbortController; readonly done: Promise<void> }>();
-  /** The latest request to move a replica. The next one waits for it. */
-  #begun: Promise<void> = Promise.resolve();
+  /** Moves begin one at a time. */
+  readonly #requests = new Mutex();
   #isStopped = false;
 
   constructor(options: LogDirMovesOptions) {
@@ -46,9 +48,7 @@ export class LogDirMoves {
    *   INVALID_REPLICA_ASSIGNMENT, UNKNOWN_TOPIC_OR_PARTITION
    */
   begin(tp: TopicPartition, path: string): Promise<void> {
-    const begun = this.#begun.then(() => this.#begin(tp, path));
-    this.#begun = begun.catch(() => {});
-    return begun;
+    return this.#requests.run(() => this.#begin(tp, path));
   }
 
   async #begin(tp: TopicPartition, path: string): Promise<void> {

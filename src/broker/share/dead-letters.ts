@@ -9,8 +9,9 @@ import {
   records,
 } from '../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
+import { retry } from '../../common/async/retry.ts';
 import type { Settings } from '../../common/config/settings.ts';
-import { type Clock, sleep } from '../../common/platform/clock.ts';
+import type { Clock } from '../../common/platform/clock.ts';
 import type { ExcerptLimits } from '../log/excerpt.ts';
 import { ConfigResource, type MetadataImage, type TopicImage } from '../metadata/image/image.ts';
 import type { FetchPorts } from '../replication/fetch.ts';
@@ -196,15 +197,11 @@ async function send(dead: DeadRecords, name: string, letters: NewRecord[], ports
 }
 
 /** Repeats `work` after retriable errors. */
-async function repeat<T>(work: () => Promise<T>, signal: AbortSignal, clock: Clock): Promise<T> {
-  for (let attempt = 0; ; attempt++) {
-    signal.throwIfAborted();
-    try {
-      return await work();
-    } catch (thrown) {
-      const delayMs = RETRY_DELAYS_MS[attempt];
-      if (delayMs === undefined || signal.aborted || !isRetriable(toKafkaError(thrown).error)) throw thrown;
-      await sleep(clock, delayMs, signal);
-    }
-  }
+function repeat<T>(work: () => Promise<T>, signal: AbortSignal, clock: Clock): Promise<T> {
+  const delayMs = (thrown: unknown, retries: number): number => {
+    const ms = RETRY_DELAYS_MS[retries];
+    if (ms === undefined || signal.aborted || !isRetriable(toKafkaError(thrown).error)) throw thrown;
+    return ms;
+  };
+  return retry(clock, work, delayMs, signal);
 }

@@ -3,7 +3,7 @@
  * task of the broker that leads their partition of `__remote_log_metadata`.
  */
 
-import { sleep } from '../../common/platform/clock.ts';
+import { sleep } from '../../common/async/sleep.ts';
 import { ConfigResource, type MetadataImage } from '../metadata/image/image.ts';
 import type { RemoteSegment, TopicIdPartition } from './metadata/records.ts';
 import type { TierPorts } from './ports.ts';

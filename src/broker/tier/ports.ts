@@ -1,3 +1,4 @@
+import type { Semaphore } from '../../common/async/semaphore.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import type { Random } from '../../common/platform/random.ts';
@@ -6,7 +7,6 @@ import type { MetadataTopic } from './metadata-topic.ts';
 import type { SegmentStorage } from './objects/segment-storage.ts';
 import type { RemoteReads } from './remote-reads.ts';
 import type { SegmentDeletion } from './segment-deletion.ts';
-import type { Slots } from './waiting.ts';
 
 /** What the tiered partitions of a broker share. */
 export interface TierPorts {
@@ -20,7 +20,7 @@ export interface TierPorts {
   readonly metadata: MetadataTopic;
   readonly reads: RemoteReads;
   readonly deletion: SegmentDeletion;
-  readonly uploads: Slots;
+  readonly uploads: Semaphore;
   /** Waits until more bytes may be uploaded. */
   readonly paceUpload: (bytes: number, signal: AbortSignal) => Promise<void>;
   /** Logs a failure, but not each repetition of its kind. */

@@ -1,5 +1,6 @@
 /** Repeats a piece of background work: after an interval, when it is woken, and sooner after a failure. Runs never overlap. */
 
+import { exponentialBackoff } from '../../common/async/retry.ts';
 import type { Clock, Timer } from '../../common/platform/clock.ts';
 import type { Random } from '../../common/platform/random.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
@@ -64,8 +65,8 @@ export class Rounds {
 
   #backoffMs(): number {
     const config = this.#ports.config();
-    const doubled = config.remoteLogManagerTaskRetryBackoffMs * 2 ** (this.#failures - 1);
+    const { remoteLogManagerTaskRetryBackoffMs: firstMs, remoteLogManagerTaskRetryBackoffMaxMs: maxMs } = config;
     const jitter = config.remoteLogManagerTaskRetryJitter * (2 * this.#ports.random.float() - 1);
-    return Math.min(doubled, config.remoteLogManagerTaskRetryBackoffMaxMs) * (1 + jitter);
+    return exponentialBackoff(firstMs, maxMs, this.#failures - 1) * (1 + jitter);
   }
 }

@@ -1,9 +1,10 @@
 /** Deletes segments from the store, in steps that any broker can continue after a crash. */
+
+import type { Semaphore } from '../../common/async/semaphore.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { RemoteSegment } from './metadata/records.ts';
 import type { MetadataTopic } from './metadata-topic.ts';
 import type { SegmentStorage } from './objects/segment-storage.ts';
-import type { Slots } from './waiting.ts';
 
 /**
  * A former leader may still be uploading an unfinished copy, or its last request may be on its way. So the objects are
@@ -15,7 +16,7 @@ interface DeletionPorts {
   readonly clock: Clock;
   readonly metadata: MetadataTopic;
   readonly storage: SegmentStorage;
-  readonly slots: Slots;
+  readonly slots: Semaphore;
 }
 
 export class SegmentDeletion {

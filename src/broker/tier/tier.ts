@@ -1,5 +1,6 @@
 /** Tiered storage of a broker (KIP-405, ADR 0058): gives each tiered replica its remote part. Kafka's `RemoteLogManager`. */
 import { setMaxListeners } from 'node:events';
+import { Semaphore } from '../../common/async/semaphore.ts';
 import type { BufferPool } from '../../common/collections/buffer-pool.ts';
 import type { FileSystem } from '../../common/platform/files/file-system.ts';
 import { RepeatedWarnings } from '../../common/platform/logging/repeated-warnings.ts';
@@ -21,7 +22,7 @@ import { tierReport } from './report.ts';
 import { Rounds } from './rounds.ts';
 import { SegmentDeletion } from './segment-deletion.ts';
 import type { Store } from './stores/store.ts';
-import { paced, Slots } from './waiting.ts';
+import { paced } from './waiting.ts';
 
 export interface TierOptions extends MetadataTopicPorts, Pick<LeftoversPorts, 'catchUpWithController'> {
   /** The effective configuration. */
@@ -63,7 +64,7 @@ export class Tier {
     this.#closing = closing;
     const metadata = new MetadataTopic(options);
     const warnings = new RepeatedWarnings(clock);
-    const slots = new Slots(() => config().remoteLogManagerExpirationThreadPoolSize);
+    const slots = new Semaphore(() => config().remoteLogManagerExpirationThreadPoolSize);
     this.#ports = {
       nodeId,
       clock,
@@ -74,7 +75,7 @@ export class Tier {
       metadata,
       reads: new RemoteReads(options),
       deletion: new SegmentDeletion({ clock, metadata, storage, slots }),
-      uploads: new Slots(() => config().remoteLogManagerCopierThreadPoolSize),
+      uploads: new Semaphore(() => config().remoteLogManagerCopierThreadPoolSize),
       paceUpload: paced(clock, () => config().remoteLogManagerCopyMaxBytesPerSecond),
       warn: (kind, details, message) => {
         if (!closing.signal.aborted) warnings.warn(kind, (leftOut) => logger.warn({ ...details, leftOut }, message));

@@ -13,6 +13,7 @@ import { NodeConnections } from '../../broker/node/peers/node-connections.ts';
 import type { ClientPorts } from '../../client/broker-connection.ts';
 import type { Address } from '../../client/client-config.ts';
 import { throwIfFailed } from '../../client/errors.ts';
+import { retry } from '../../common/async/retry.ts';
 import { ConfigError } from '../../common/config/config-error.ts';
 import { SECURITY_PROTOCOLS } from '../../common/config/listeners.ts';
 import { hostAndPort } from '../../common/net/address.ts';
@@ -98,22 +99,20 @@ export class Controllers {
   }
 
   /** Tries the addresses in turn until `work` succeeds. After 30 s it rejects with a sentence for the user. */
-  async patiently<T>(addresses: readonly Address[], work: (address: Address) => Promise<T>): Promise<T> {
+  patiently<T>(addresses: readonly Address[], work: (address: Address) => Promise<T>): Promise<T> {
     const { clock, logger } = this.#ports;
     const deadlineMs = clock.monotonic() + TIMEOUT_MS;
-    for (let attempt = 0; ; attempt++) {
-      const address = addresses[attempt % addresses.length]!;
-      try {
-        return await work(address);
-      } catch (cause) {
-        if (!(cause instanceof ConnectionError || cause instanceof KafkaError)) throw cause;
-        const name = hostAndPort(address.host, address.port);
-        const why = `this machine cannot join the cluster at ${name}: ${cause.message}. ${adviceFor(cause, address)}`;
-        if (clock.monotonic() >= deadlineMs) throw new Error(why, { cause });
-        if (attempt === 0) logger.warn({}, `${why} Trying again for ${TIMEOUT_MS / 1000} s`);
-      }
-      await new Promise<void>((resolve) => void clock.after(RETRY_MS, resolve));
-    }
+    let address = addresses[0]!;
+    const attempt = () => work(address);
+    return retry(clock, attempt, (cause, retries) => {
+      if (!(cause instanceof ConnectionError || cause instanceof KafkaError)) throw cause;
+      const name = hostAndPort(address.host, address.port);
+      const why = `this machine cannot join the cluster at ${name}: ${cause.message}. ${adviceFor(cause, address)}`;
+      if (clock.monotonic() >= deadlineMs) throw new Error(why, { cause });
+      if (retries === 0) logger.warn({}, `${why} Trying again for ${TIMEOUT_MS / 1000} s`);
+      address = addresses[(retries + 1) % addresses.length]!;
+      return RETRY_MS;
+    });
   }
 
   close(): void {

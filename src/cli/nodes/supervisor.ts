@@ -1,5 +1,9 @@
 /** Runs a process for each node, restarts a process that dies, and stops all of them together. */
-import type { Clock, Timer } from '../../common/platform/clock.ts';
+
+import { setMaxListeners } from 'node:events';
+import { exponentialBackoff } from '../../common/async/retry.ts';
+import { sleep } from '../../common/async/sleep.ts';
+import type { Clock } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import { ExitCode } from '../exit-code.ts';
 
@@ -39,12 +43,13 @@ export class Supervisor {
   /** Nodes that could not be started. */
   readonly #failed = new Set<number>();
   /** Ends pauses when the cluster stops. */
-  readonly #pauses = new Map<Timer, () => void>();
+  readonly #stop = new AbortController();
   #isStopping = false;
   #exitCode: number = ExitCode.OK;
 
   constructor(options: SupervisorOptions) {
     this.#options = options;
+    setMaxListeners(0, this.#stop.signal);
   }
 
   /** Resolves with the exit code when all nodes have ended after `stop`, or because most could not be started. */
@@ -56,10 +61,7 @@ export class Supervisor {
   /** Stops all nodes in order. */
   stop(): void {
     this.#isStopping = true;
-    for (const [timer, resume] of this.#pauses) {
-      timer.cancel();
-      resume();
-    }
+    this.#stop.abort();
     for (const process of this.#running.values()) process.kill('SIGTERM');
   }
 
@@ -71,7 +73,7 @@ export class Supervisor {
 
   async #keep(nodeId: number): Promise<void> {
     const { clock, logger, launch } = this.#options;
-    for (let pauseMs = MIN_PAUSE_MS; !this.#isStopping; pauseMs = Math.min(pauseMs * 2, MAX_PAUSE_MS)) {
+    for (let restarts = 0; !this.#isStopping; restarts++) {
       const startedMs = clock.monotonic();
       const process = launch(nodeId);
       this.#running.set(nodeId, process);
@@ -97,9 +99,10 @@ export class Supervisor {
         }
         return;
       }
-      if (clock.monotonic() - startedMs >= STEADY_MS) pauseMs = MIN_PAUSE_MS;
+      if (clock.monotonic() - startedMs >= STEADY_MS) restarts = 0;
+      const pauseMs = exponentialBackoff(MIN_PAUSE_MS, MAX_PAUSE_MS, restarts);
       logger.error({ node: nodeId }, `node ${nodeId} ${how}; it starts again in ${pauseMs / 1000} s`);
-      await this.#pause(pauseMs);
+      await sleep(clock, pauseMs, this.#stop.signal).catch(() => {});
     }
   }
 
@@ -119,15 +122,5 @@ export class Supervisor {
     const { nodeIds, onReady } = this.#options;
     if (this.#ready.size + this.#failed.size < nodeIds.length) return;
     onReady(nodeIds.flatMap((id) => this.#ready.get(id) ?? []));
-  }
-
-  #pause(ms: number): Promise<void> {
-    return new Promise((resolve) => {
-      const timer = this.#options.clock.after(ms, () => {
-        this.#pauses.delete(timer);
-        resolve();
-      });
-      this.#pauses.set(timer, resolve);
-    });
   }
 }

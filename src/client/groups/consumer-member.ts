@@ -4,6 +4,8 @@ import {
   consumerGroupHeartbeatRequest,
   consumerGroupHeartbeatResponse,
 } from '../../../protocol/schema/68-consumer-group-heartbeat.ts';
+import { Mutex } from '../../common/async/mutex.ts';
+import { exponentialBackoff } from '../../common/async/retry.ts';
 import type { Timer } from '../../common/platform/clock.ts';
 import { randomUuid } from '../../common/platform/random.ts';
 import { type Cluster, mayPass } from '../cluster.ts';
@@ -47,8 +49,8 @@ export class ConsumerMember implements MemberProtocol {
   #intervalMs = 0;
   #failedBeats = 0;
   #timer: Timer | undefined;
-  /** The last heartbeat. One is sent at a time. Never rejects. */
-  #beating: Promise<unknown> = Promise.resolve();
+  /** One heartbeat is sent at a time. */
+  readonly #beating = new Mutex();
   #failure: unknown;
   /** Whether the group may know the member, also if no answer has arrived. */
   #hasSent = false;
@@ -157,7 +159,7 @@ export class ConsumerMember implements MemberProtocol {
       this.#schedule(this.#intervalMs);
     } catch (failure) {
       const { retryBackoffMaxMs } = this.#cluster.config;
-      if (mayPass(failure)) this.#schedule(Math.min(RETRY_MS * 2 ** this.#failedBeats++, retryBackoffMaxMs));
+      if (mayPass(failure)) this.#schedule(exponentialBackoff(RETRY_MS, retryBackoffMaxMs, this.#failedBeats++));
       else if (!isMembershipLost(failure)) this.#failure = failure;
     }
     if (this.#failure !== undefined || (await this.isJoinDue())) this.#options.onJoinDue?.();
@@ -173,7 +175,7 @@ export class ConsumerMember implements MemberProtocol {
 
   /** Sends a heartbeat after the one that is on its way. */
   #beat({ mayJoin } = { mayJoin: true }): Promise<void> {
-    const beat = this.#beating.then(async () => {
+    return this.#beating.run(async () => {
       try {
         if (mayJoin || this.hasId) await this.#exchange();
       } catch (failure) {
@@ -182,8 +184,6 @@ export class ConsumerMember implements MemberProtocol {
         throw failure;
       }
     });
-    this.#beating = beat.catch(() => {});
-    return beat;
   }
 
   /** Each heartbeat has all fields, so each answer has the assignment, and a lost one does no harm. */

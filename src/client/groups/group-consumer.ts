@@ -1,4 +1,4 @@
-import type { Timer } from '../../common/platform/clock.ts';
+import { sleep, waitAtMost } from '../../common/async/sleep.ts';
 import { type Cluster, mayPass } from '../cluster.ts';
 import { partitionName, type TopicPartition } from '../offsets.ts';
 import { PartitionReader, type PartitionReaderOptions, type ReadBatch } from '../partition-reader.ts';
@@ -78,7 +78,7 @@ export class GroupConsumer {
     }
     if (isDue && (!(await this.#hasJoined()) || (await this.#member.isJoinDue()))) return [];
     if (this.#reader.positions().length > 0) return this.#reader.poll();
-    await new Promise<void>((resolve) => clock.after(IDLE_PAUSE_MS, resolve));
+    await sleep(clock, IDLE_PAUSE_MS);
     return [];
   }
 
@@ -155,13 +155,8 @@ export class GroupConsumer {
   }
 
   /** Resolves when the running join ends, or after the time of a poll. */
-  async #joinOrLate(): Promise<void> {
-    let timer: Timer | undefined;
-    const late = new Promise<void>((resolve) => {
-      timer = this.#cluster.ports.clock.after(MAX_JOIN_WAIT_MS, resolve);
-    });
-    await Promise.race([this.#joining, late]);
-    timer?.cancel();
+  #joinOrLate(): Promise<void> {
+    return waitAtMost(this.#cluster.ports.clock, MAX_JOIN_WAIT_MS, this.#joining);
   }
 
   async #join(): Promise<void> {

@@ -1,3 +1,4 @@
+import { exponentialBackoff } from '../../common/async/retry.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import { TROUBLE_AFTER_MS } from '../cluster.ts';
 
@@ -33,12 +34,10 @@ export class Backoff {
   failed(startedMs: number): number {
     if (startedMs - this.#lastMs > this.#pauseMs + QUIET_MS) {
       this.#firstMs = startedMs;
-      this.#pauseMs = 0;
       this.#count = 0;
     }
-    this.#count++;
     this.#lastMs = this.#clock.monotonic();
-    this.#pauseMs = Math.min(Math.max(this.#minMs, this.#pauseMs * 2), this.#maxMs);
+    this.#pauseMs = exponentialBackoff(this.#minMs, this.#maxMs, this.#count++);
     return this.#pauseMs;
   }
 }

@@ -1,5 +1,6 @@
 /** The settings of a queue are configs of its share group, so they apply to the workers of all languages. */
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
+import { sleep } from '../../common/async/sleep.ts';
 import type { Cluster } from '../cluster.ts';
 import { alterConfigs, ConfigOperation, ConfigResourceType, describeConfigs } from '../configs.ts';
 import { throwIfFailed } from '../errors.ts';
@@ -195,7 +196,7 @@ async function untilBrokersHave(
     for (let count = 0; count < CHECKS; count++) {
       const found = await describeConfigs(cluster, resource, { keys: [...configs.keys()], nodeId });
       if (found.every(({ name, value }) => configs.get(name) === value)) return;
-      await new Promise<void>((resolve) => cluster.ports.clock.after(CHECK_INTERVAL_MS, resolve));
+      await sleep(cluster.ports.clock, CHECK_INTERVAL_MS);
     }
   };
   // A broker that is down reads the configs when it starts.

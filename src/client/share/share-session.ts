@@ -2,6 +2,7 @@ import { isRetriable, KafkaError, toKafkaError } from '../../../protocol/errors.
 import { shareFetchRequest, shareFetchResponse } from '../../../protocol/schema/78-share-fetch.ts';
 import { shareAcknowledgeRequest, shareAcknowledgeResponse } from '../../../protocol/schema/79-share-acknowledge.ts';
 import type { Decoded } from '../../../protocol/schema/table.ts';
+import { sleep } from '../../common/async/sleep.ts';
 import { ConnectionError } from '../../common/net/client-socket.ts';
 import type { Cluster } from '../cluster.ts';
 import type { BrokerLink } from '../connection-pool.ts';
@@ -328,7 +329,7 @@ export class ShareSession {
         else resolve();
       }
     }
-    if (mustPause) await new Promise<void>((resolve) => this.#cluster.ports.clock.after(RETRY_MS, resolve));
+    if (mustPause) await sleep(this.#cluster.ports.clock, RETRY_MS);
   }
 
   /** The broker takes all acknowledgements of a partition or none. Returns whether they are repeated after a pause. */

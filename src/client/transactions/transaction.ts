@@ -1,5 +1,6 @@
 import { KafkaError } from '../../../protocol/errors.ts';
 import { txnOffsetCommitRequest, txnOffsetCommitResponse } from '../../../protocol/schema/28-txn-offset-commit.ts';
+import { Mutex } from '../../common/async/mutex.ts';
 import type { Cluster } from '../cluster.ts';
 import type { ProduceOutcome } from '../delivery.ts';
 import { throwIfFailed } from '../errors.ts';
@@ -21,8 +22,7 @@ export class Transaction {
   readonly #cluster: Cluster;
   readonly #identity: IdempotentProducer;
   readonly #producer: Producer;
-  /** The last call. Never rejects. */
-  #last: Promise<void> = Promise.resolve();
+  readonly #calls = new Mutex();
   #failure: { readonly reason: unknown } | null = null;
   #hasBegun = false;
   #isOver = false;
@@ -85,8 +85,8 @@ export class Transaction {
 
   /** Waits for all calls. Rejects with the first failure. Later calls are refused. */
   async finish(): Promise<void> {
-    for (let last: unknown; last !== this.#last; ) {
-      last = this.#last;
+    for (let last: unknown; last !== this.#calls.settled(); ) {
+      last = this.#calls.settled();
       await last;
     }
     this.#isOver = true;
@@ -97,23 +97,20 @@ export class Transaction {
   async abandon(reason: unknown): Promise<void> {
     this.#isOver = true;
     this.#failure ??= { reason };
-    await this.#last;
+    await this.#calls.settled();
   }
 
   #inTurn<T>(work: () => Promise<T>): Promise<T> {
     if (this.#isOver) {
       return Promise.reject(new Error('the transaction has ended; await its calls before its function returns'));
     }
-    const done = this.#last.then(() => {
+    const done = this.#calls.run(() => {
       if (this.#failure !== null) throw this.#failure.reason;
       return work();
     });
-    this.#last = done.then(
-      () => {},
-      (reason: unknown) => {
-        this.#failure ??= { reason };
-      },
-    );
+    done.catch((reason: unknown) => {
+      this.#failure ??= { reason };
+    });
     return done;
   }
 }

@@ -1,3 +1,4 @@
+import { Mutex } from '../async/mutex.ts';
 import { type Clock, SystemClock, type Timer, type TimerKind } from './clock.ts';
 import { nextTurn } from './real-time.ts';
 
@@ -31,8 +32,7 @@ const MIN_DELAY_MS = 0.001;
 export class AdjustableClock implements Clock {
   readonly #inner: Clock;
   readonly #timers = new Set<AdjustableTimer>();
-  /** The end of the latest advance. */
-  #advanced: Promise<void> = Promise.resolve();
+  readonly #advances = new Mutex();
   /** The inner clock's time when the running advance began. Real time does not count until the advance ends. */
   #paused: { readonly nowMs: number; readonly monotonicMs: number } | undefined;
   #aheadMs = 0;
@@ -75,9 +75,7 @@ export class AdjustableClock implements Clock {
    */
   async advance(ms: number): Promise<void> {
     if (!(Number.isFinite(ms) && ms >= 0)) throw new RangeError(`time goes ahead only, not by ${ms} ms`);
-    const advanced = this.#advanced.then(() => this.#advance(ms));
-    this.#advanced = advanced.catch(() => {});
-    return advanced;
+    return this.#advances.run(() => this.#advance(ms));
   }
 
   async #advance(ms: number): Promise<void> {

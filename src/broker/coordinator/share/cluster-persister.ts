@@ -3,6 +3,7 @@
  * the first is under way. So a repeated request cannot overtake a later one.
  */
 import { type ErrorName, KafkaError } from '../../../../protocol/errors.ts';
+import { exponentialBackoff } from '../../../common/async/retry.ts';
 import { partitionForKey } from '../../../common/collections/java-hash.ts';
 import { SHARE_GROUP_STATE_TOPIC } from '../../../common/config/system-topics.ts';
 import type { Clock, Timer } from '../../../common/platform/clock.ts';
@@ -29,7 +30,7 @@ interface Call {
   request: StateCall;
   readonly callers: { resolve(response: PartitionResponse): void; reject(error: KafkaError): void }[];
   readonly deadlineMs: number;
-  backoffMs: number;
+  retries: number;
   /** The request that is under way. Answers to earlier ones are ignored. */
   attempt: { readonly brokerId: number } | null;
   retry: Timer | null;
@@ -118,7 +119,7 @@ export class ClusterPersister implements Persister {
         request,
         callers,
         deadlineMs,
-        backoffMs: FIRST_BACKOFF_MS,
+        retries: 0,
         attempt: null,
         retry: null,
       };
@@ -205,8 +206,8 @@ export class ClusterPersister implements Persister {
       error.error === 'UNKNOWN_TOPIC_OR_PARTITION' && image().topicsById.get(topicId)?.partitions.has(partition);
     const isRetriable = isBehind || RETRIABLE.has(error.error);
     if (isRetriable && !this.#isStopping && clock.monotonic() < call.deadlineMs) {
-      call.retry = clock.after(call.backoffMs, () => this.#sendSoon(call));
-      call.backoffMs = Math.min(2 * call.backoffMs, MAX_BACKOFF_MS);
+      const backoffMs = exponentialBackoff(FIRST_BACKOFF_MS, MAX_BACKOFF_MS, call.retries++);
+      call.retry = clock.after(backoffMs, () => this.#sendSoon(call));
       return;
     }
     const message = `the share coordinator of ${call.name} is not available: ${error.message}`;

@@ -3,6 +3,7 @@
  * or another broker coordinates the id. Corresponds to Kafka's `TransactionMarkerChannelManager`.
  */
 import { type ErrorName, toKafkaError } from '../../../../protocol/errors.ts';
+import { exponentialBackoff } from '../../../common/async/retry.ts';
 import type { Clock, Timer } from '../../../common/platform/clock.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import type { TopicPartition } from '../runtime/partition-writer.ts';
@@ -39,7 +40,7 @@ interface Ending {
   waiting: readonly TopicPartition[];
   /** Why the last attempt was not enough. */
   trouble: string;
-  backoffMs: number;
+  retries: number;
   retry: Timer | null;
   isReported: boolean;
   /** Whether a partition has refused the marker for ever; see `OUTDATED`. */
@@ -87,7 +88,7 @@ export class TransactionEndings {
       startedMs: this.#options.clock.monotonic(),
       waiting: partitionList(transaction.partitions),
       trouble: '',
-      backoffMs: FIRST_BACKOFF_MS,
+      retries: 0,
       retry: null,
       isReported: false,
       isOutdated: false,
@@ -134,8 +135,8 @@ export class TransactionEndings {
     });
     if (isDone || this.#endings.get(transactionalId) !== ending) return;
     this.#report(transactionalId, ending);
-    ending.retry = clock.after(ending.backoffMs, () => void this.#run(transactionalId, ending));
-    ending.backoffMs = Math.min(ending.backoffMs * 2, MAX_BACKOFF_MS);
+    const backoffMs = exponentialBackoff(FIRST_BACKOFF_MS, MAX_BACKOFF_MS, ending.retries++);
+    ending.retry = clock.after(backoffMs, () => void this.#run(transactionalId, ending));
   }
 
   #report(transactionalId: string, ending: Ending): void {

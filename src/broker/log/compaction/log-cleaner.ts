@@ -2,8 +2,11 @@
  * Compacts the broker's logs, the dirtiest first. Also applies retention to compacted logs, so that the two never run
  * at the same time. Kafka's `LogCleaner` and `LogCleanerManager`, with tasks on the event loop instead of threads.
  */
+
+import { setMaxListeners } from 'node:events';
 import { KafkaError } from '../../../../protocol/errors.ts';
-import type { Clock, Timer } from '../../../common/platform/clock.ts';
+import { sleep } from '../../../common/async/sleep.ts';
+import type { Clock } from '../../../common/platform/clock.ts';
 import { isOfFileSystem } from '../../../common/platform/files/file-system.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import { type Executor, ExecutorError } from '../../../common/platform/workers/executor.ts';
@@ -78,12 +81,12 @@ export class LogCleaner {
   readonly #uncleanable = new WeakMap<Log, LogConfig>();
   /** Consecutive failures of a log's compaction because its worker died. */
   readonly #failures = new WeakMap<Log, number>();
-  readonly #sleepers = new Map<Timer, () => void>();
-  #isStopped = false;
+  readonly #stop = new AbortController();
 
   constructor(options: LogCleanerOptions) {
     this.#options = options;
     this.#throttle = new Throttle(options.clock);
+    setMaxListeners(0, this.#stop.signal);
   }
 
   start(): void {
@@ -94,11 +97,7 @@ export class LogCleaner {
 
   /** Aborts all compactions and resolves when they have ended. */
   async stop(): Promise<void> {
-    this.#isStopped = true;
-    for (const [timer, wake] of this.#sleepers) {
-      timer.cancel();
-      wake();
-    }
+    this.#stop.abort();
     await Promise.all(this.#tasks.values());
   }
 
@@ -112,7 +111,7 @@ export class LogCleaner {
 
   async #run(task: number): Promise<void> {
     await this.#sleep(this.#options.config().backoffMs);
-    while (!this.#isStopped && task < this.#threads) {
+    while (!this.#stop.signal.aborted && task < this.#threads) {
       this.start();
       const hasCleaned = await this.cleanOnce();
       await this.#sleep(hasCleaned ? 0 : this.#options.config().backoffMs);
@@ -125,7 +124,7 @@ export class LogCleaner {
     let filthiest: { cleanable: Cleanable; range: DirtyRange } | undefined;
     for (const cleanable of [...this.#free()]) {
       const { log, checkpoint } = cleanable;
-      if (this.#isStopped || log.isClosed || this.#busy.has(log)) continue;
+      if (this.#stop.signal.aborted || log.isClosed || this.#busy.has(log)) continue;
       await this.#guarded(log, async () => {
         const { topicPartition, config } = log;
         const range = await dirtyRange(log.compactable, checkpoint.cleanerOffset(topicPartition), this.#now());
@@ -170,7 +169,7 @@ export class LogCleaner {
         },
         checkStopped: () => {
           if (log.room?.isFull) throw new Stopped('the disk is nearly full');
-          if (this.#isStopped) throw new Stopped('the broker is stopping');
+          if (this.#stop.signal.aborted) throw new Stopped('the broker is stopping');
         },
       });
       this.#failures.delete(log);
@@ -183,7 +182,7 @@ export class LogCleaner {
 
   async #deleteOldSegments(): Promise<void> {
     for (const { log } of [...this.#free()]) {
-      if (this.#isStopped || log.isClosed || this.#busy.has(log)) continue;
+      if (this.#stop.signal.aborted || log.isClosed || this.#busy.has(log)) continue;
       this.#busy.add(log);
       await this.#whileBusy(log, async () => void (await log.deleteOldSegments()));
     }
@@ -246,15 +245,8 @@ export class LogCleaner {
     return this.#options.clock.now();
   }
 
+  /** Resolves early on `stop`. */
   #sleep(ms: number): Promise<void> {
-    if (this.#isStopped) return Promise.resolve();
-    return new Promise((resolve) => {
-      const wake = (): void => {
-        this.#sleepers.delete(timer);
-        resolve();
-      };
-      const timer = this.#options.clock.after(ms, wake, 'upkeep');
-      this.#sleepers.set(timer, resolve);
-    });
+    return sleep(this.#options.clock, ms, this.#stop.signal, 'upkeep').catch(() => {});
   }
 }

@@ -2,6 +2,8 @@
  * The files of a segment. Their names change during use: with a suffix, while compaction creates it or after it left
  * the log, and with the log's directory.
  */
+
+import { Mutex } from '../../../common/async/mutex.ts';
 import { codeOf } from '../../../common/platform/failure.ts';
 import type { FileSystem } from '../../../common/platform/files/file-system.ts';
 import { type SegmentSuffix, segmentFileName, type TransientSuffix } from '../directories/file-names.ts';
@@ -38,7 +40,7 @@ export class SegmentFiles {
   /** The suffix of the file names while compaction creates the segment or after it left the log. */
   #suffix: TransientSuffix | '';
   #renamed: Promise<void> = Promise.resolve();
-  #lastTurn: Promise<unknown> = Promise.resolve();
+  readonly #mutex = new Mutex();
 
   constructor(storage: LogStorage, baseOffset: number, suffix: TransientSuffix | '') {
     this.storage = storage;
@@ -55,10 +57,7 @@ export class SegmentFiles {
    * the same turn are still valid when `change` runs.
    */
   inTurn(change: () => Promise<void>): Promise<void> {
-    const changed = this.#lastTurn.then(change);
-    // The caller handles the failure.
-    this.#lastTurn = changed.catch(() => {});
-    return changed;
+    return this.#mutex.run(change);
   }
 
   /**

@@ -8,10 +8,11 @@ import { planBalance, planRemoval } from '../../../admin/balancer/plan.ts';
 import { count, type Finding } from '../../../admin/health/finding.ts';
 import { planned, readLayout, sampleLayout } from '../../../admin/layout.ts';
 import { removeMoveThrottles } from '../../../admin/reassignment-throttles.ts';
-import { cancelMoves, cancelOwn, carryOut, pause } from '../../../admin/reassignments.ts';
+import { cancelMoves, cancelOwn, carryOut } from '../../../admin/reassignments.ts';
 import { clientConfig } from '../../../client/client-config.ts';
 import { Cluster } from '../../../client/cluster.ts';
 import { partitionName } from '../../../client/offsets.ts';
+import { sleep } from '../../../common/async/sleep.ts';
 import { AUTO_BALANCE_REPORT } from '../../../common/config/balance-keys.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import { ongoingReassignments } from '../../metadata/control/reassignment-control.ts';
@@ -106,7 +107,7 @@ export class AutoBalancer {
   async #work(term: Term): Promise<void> {
     const { cluster, ending } = term;
     const rest = (signal: AbortSignal) =>
-      pause(cluster, signal, this.#config.samsaAutoBalanceIntervalMs).catch(() => {});
+      sleep(cluster.ports.clock, this.#config.samsaAutoBalanceIntervalMs, signal).catch(() => {});
     while (!ending.signal.aborted) {
       try {
         if (!(await this.#round(term))) await rest(ending.signal);

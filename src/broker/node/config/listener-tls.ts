@@ -5,6 +5,7 @@
 
 import { X509Certificate } from 'node:crypto';
 import { KafkaError } from '../../../../protocol/errors.ts';
+import { Mutex } from '../../../common/async/mutex.ts';
 import { ConfigError } from '../../../common/config/config-error.ts';
 import type { Settings } from '../../../common/config/settings.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
@@ -28,7 +29,7 @@ export class ListenersTls {
   readonly #logger: Logger;
   readonly #expiry: CertificateExpiry;
   /** Reloads run one after another, so that the last change wins. */
-  #reloading: Promise<void> = Promise.resolve();
+  readonly #reloads = new Mutex();
 
   private constructor(listeners: readonly Listener[], logger: Logger, expiry: CertificateExpiry) {
     this.#expiry = expiry;
@@ -82,7 +83,7 @@ export class ListenersTls {
    * listener stays unchanged.
    */
   reload(settings: Settings, onChange: (listener: string, tls: ListenerTls) => void): Promise<void> {
-    this.#reloading = this.#reloading.then(async () => {
+    return this.#reloads.run(async () => {
       for (const listener of this.#listeners) {
         const { name } = listener;
         try {
@@ -101,7 +102,6 @@ export class ListenersTls {
         }
       }
     });
-    return this.#reloading;
   }
 }
 

@@ -1,6 +1,7 @@
 import { ErrorCode, KafkaError } from '../../../../protocol/errors.ts';
 import type { Decoded, Encodable, Message } from '../../../../protocol/schema/table.ts';
 import type { Api } from '../../../client/broker-connection.ts';
+import { sleep } from '../../../common/async/sleep.ts';
 import { ConnectionError } from '../../../common/net/client-socket.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 import type { Peer } from '../../raft/messages.ts';
@@ -61,7 +62,7 @@ export class ActiveController {
           `no active controller answered ${api[0].name} within ${timeoutMs} ms`,
         );
       }
-      await new Promise<void>((resolve) => clock.after(RETRY_MS, resolve));
+      await sleep(clock, RETRY_MS);
     }
   }
 

@@ -8,6 +8,7 @@ import type { MessagePart } from '../../../../protocol/wire/message-part.ts';
 import { NameCache } from '../../../../protocol/wire/name-cache.ts';
 import { Reader } from '../../../../protocol/wire/reader.ts';
 import { Writer } from '../../../../protocol/wire/writer.ts';
+import { Mutex } from '../../../common/async/mutex.ts';
 import type { Connection, FrameHandler, FrameResponse, ResponseTurn } from '../../../common/net/connection.ts';
 import type { BrokerContext, ServedApi, ServingContext } from '../../handlers/context.ts';
 import { CloseConnection, type Handler } from '../../handlers/handler.ts';
@@ -69,8 +70,7 @@ export class Dispatcher<Context extends ServingContext> {
   readonly #stats: RequestStats;
   readonly #principalOf: PrincipalOf;
   readonly #intercept: Interceptor<Context> | undefined;
-  /** Settles when the last huge request was answered. */
-  #lastHuge: Promise<unknown> = Promise.resolve();
+  readonly #hugeRequests = new Mutex();
 
   constructor(
     handlers: readonly HandlerOf<Context>[],
@@ -158,7 +158,9 @@ export class Dispatcher<Context extends ServingContext> {
     turn: ResponseTurn,
     failure: KafkaError | undefined,
   ): Promise<FrameResponse> {
-    const leaveLine = mayBeHuge ? await this.#joinLine(turn) : () => {};
+    // Other requests do not wait for a client that does not read its earlier answers.
+    if (mayBeHuge) await turn.comes();
+    const leaveLine = mayBeHuge ? await this.#hugeRequests.acquire() : () => {};
     try {
       const { request, elements } = await this.#decodeLarge(served, header, body);
       // A Fetch may wait for records.
@@ -168,19 +170,6 @@ export class Dispatcher<Context extends ServingContext> {
     } finally {
       leaveLine();
     }
-  }
-
-  /** Resolves when the earlier huge requests were answered. Call the result to let the next one begin. */
-  async #joinLine(turn: ResponseTurn): Promise<() => void> {
-    // Other requests do not wait for a client that does not read its earlier answers.
-    await turn.comes();
-    const earlier = this.#lastHuge;
-    let leave = () => {};
-    this.#lastHuge = new Promise<void>((resolve) => {
-      leave = resolve;
-    });
-    await earlier;
-    return leave;
   }
 
   async #decodeLarge(served: Served<Context>, { apiVersion }: RequestHeader, body: Reader) {

@@ -6,6 +6,7 @@ import { KafkaError } from '../../../../protocol/errors.ts';
 import { saslHandshakeRequest } from '../../../../protocol/schema/17-sasl-handshake.ts';
 import { apiVersionsRequest } from '../../../../protocol/schema/18-api-versions.ts';
 import { saslAuthenticateRequest } from '../../../../protocol/schema/36-sasl-authenticate.ts';
+import { sleep } from '../../../common/async/sleep.ts';
 import { isPromise } from '../../../common/async/sync-promise.ts';
 import { FairPool } from '../../../common/collections/fair-pool.ts';
 import type { Connection, FrameHandler, FrameResponse, ResponseTurn } from '../../../common/net/connection.ts';
@@ -175,7 +176,7 @@ export class SaslListener {
     const { clock, failureDelayMs } = this.#options;
     turn.holdNext();
     do {
-      await new Promise<void>((resolve) => void clock.after(failureDelayMs, resolve));
+      await sleep(clock, failureDelayMs);
       if (connection.isClosed) return null;
     } while (this.#isThrottled(connection));
     return this.#authenticate(session, frame, connection, turn);

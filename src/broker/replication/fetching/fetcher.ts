@@ -6,6 +6,7 @@
 import { ErrorCode, type ErrorName, errorName, KafkaError } from '../../../../protocol/errors.ts';
 import type { fetchRequest, fetchResponse } from '../../../../protocol/schema/01-fetch.ts';
 import type { Decoded, Encodable } from '../../../../protocol/schema/table.ts';
+import { exponentialBackoff } from '../../../common/async/retry.ts';
 import type { Clock, Timer } from '../../../common/platform/clock.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import { DiskFullError } from '../../log/directories/disk-space.ts';
@@ -199,7 +200,7 @@ export class Fetcher {
   }
 
   #backoffMs(failures: number): number {
-    return Math.min(FIRST_BACKOFF_MS * 2 ** failures, this.#ports.limits.maxBackoffMs);
+    return exponentialBackoff(FIRST_BACKOFF_MS, this.#ports.limits.maxBackoffMs, failures);
   }
 
   async #takeAll(request: number, { responses }: FetchOutcome): Promise<void> {

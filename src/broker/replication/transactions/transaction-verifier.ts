@@ -3,6 +3,7 @@
  * transaction are appended (KIP-890). Kafka's `AddPartitionsToTxnManager`.
  */
 import { type ErrorName, KafkaError } from '../../../../protocol/errors.ts';
+import { sleep } from '../../../common/async/sleep.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 import type { TopicPartition } from '../../log/log.ts';
 
@@ -60,7 +61,7 @@ export class TransactionVerifier {
       const errors = (await this.#ask(request)).map((error) => FOR_PRODUCERS[error] ?? error);
       const isRetried = request.mayAdd && errors.includes('CONCURRENT_TRANSACTIONS') && clock.monotonic() < deadlineMs;
       if (!isRetried) return errors;
-      await new Promise<void>((resolve) => clock.after(retryBackoffMs, resolve));
+      await sleep(clock, retryBackoffMs);
     }
   }
 

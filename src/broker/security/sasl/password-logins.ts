@@ -9,6 +9,7 @@ import {
   scramMechanisms,
   serverKeysOf,
 } from '../../../../protocol/sasl/scram.ts';
+import { Mutex } from '../../../common/async/mutex.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 import type { Random } from '../../../common/platform/random.ts';
 import { USER } from '../../../common/security/principal.ts';
@@ -43,7 +44,7 @@ export class PasswordLogins implements HttpLogins {
   readonly #verified = new WeakMap<ScramVerifier, Buffer>();
   /** Checks in progress, by name and digest. Clients that open many connections at once share one check. */
   readonly #underWay = new Map<string, Promise<Login | undefined>>();
-  #salting: Promise<unknown> = Promise.resolve();
+  readonly #salting = new Mutex();
 
   constructor({ mechanisms, credentials, clock, random }: PasswordLoginsOptions) {
     const plain = mechanisms.find(({ name }) => name === 'PLAIN');
@@ -73,9 +74,9 @@ export class PasswordLogins implements HttpLogins {
     const key = `${digest.toString('base64')} ${name}`;
     let login = this.#underWay.get(key);
     if (login === undefined) {
-      login = this.#salting.then(() => this.#ofScram(name, password, digest));
+      login = this.#salting.run(() => this.#ofScram(name, password, digest));
       const done = (): void => void this.#underWay.delete(key);
-      this.#salting = login.then(done, done);
+      login.then(done, done);
       this.#underWay.set(key, login);
     }
     return login;

@@ -3,6 +3,7 @@
  * directory in it, but it ignores files (ADR 0060). Only memory knows what is in the slots, so a start begins with an empty cache.
  */
 import { join } from 'node:path';
+import { LRUCache } from 'lru-cache';
 import type { File, FileSystem } from '../../../common/platform/files/file-system.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import { fill } from '../stores/store.ts';
@@ -32,8 +33,8 @@ export class BlockCache {
   readonly #options: BlockCacheOptions;
   readonly #path: string;
   readonly #blockBytes: number;
-  /** By key, the least recently used first. */
-  readonly #slots = new Map<string, Slot>();
+  /** By key. Only `#takeSlot` evicts, because it skips slots that are being read. */
+  readonly #slots: LRUCache<string, Slot>;
   /** Slots whose write or read has failed. */
   readonly #free: Slot[] = [];
   #slotCount = 0;
@@ -47,6 +48,7 @@ export class BlockCache {
     this.#path = join(options.cacheDirectory, CACHE_FILE);
     this.#blockBytes = blockBytes;
     this.capacity = Math.floor(options.cacheBytes / blockBytes);
+    this.#slots = new LRUCache({ maxSize: this.capacity + 1, sizeCalculation: () => 1 });
   }
 
   /** False while the disk fails, and if the cache has no room at all. */
@@ -62,8 +64,6 @@ export class BlockCache {
   async read(key: string, start: number, into: Buffer): Promise<boolean> {
     const slot = this.#slots.get(key);
     if (slot === undefined) return false;
-    this.#slots.delete(key);
-    this.#slots.set(key, slot);
     slot.readers++;
     try {
       const file = await this.#open();
@@ -72,7 +72,7 @@ export class BlockCache {
       }
       return true;
     } catch (error) {
-      if (this.#slots.get(key) === slot && this.#slots.delete(key)) this.#free.push(slot);
+      if (this.#slots.peek(key) === slot && this.#slots.delete(key)) this.#free.push(slot);
       this.#failed(error);
       return false;
     } finally {
@@ -112,7 +112,8 @@ export class BlockCache {
   #takeSlot(): Slot | undefined {
     if (this.#free.at(-1)?.readers === 0) return this.#free.pop();
     if (this.#slotCount < this.capacity) return { position: this.#slotCount++ * this.#blockBytes, readers: 0 };
-    for (const [key, slot] of this.#slots) {
+    for (const key of this.#slots.rkeys()) {
+      const slot = this.#slots.peek(key)!;
       if (slot.readers === 0 && this.#slots.delete(key)) return slot;
     }
     return undefined;

@@ -1,9 +1,9 @@
 /** Runs a limited number of downloads at a time, and only one for all callers that need the same key. */
-import { Slots } from '../waiting.ts';
+import { Semaphore } from '../../../common/async/semaphore.ts';
 
 export class Downloads<T> {
   readonly #limit: number;
-  readonly #slots: Slots;
+  readonly #slots: Semaphore;
   readonly #release: (value: T) => void;
   /** Running and waiting downloads. */
   readonly #byKey = new Map<string, { readonly result: Promise<T>; callers: number }>();
@@ -11,7 +11,7 @@ export class Downloads<T> {
   /** @param release called with a result when all of its callers have used it */
   constructor(limit: number, release: (value: T) => void = () => {}) {
     this.#limit = limit;
-    this.#slots = new Slots(() => limit);
+    this.#slots = new Semaphore(() => limit);
     this.#release = release;
   }
 

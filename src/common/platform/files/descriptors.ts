@@ -3,9 +3,10 @@
  * left, work on files waits, since nothing is wrong with the disk. Connections may not take the last ones.
  */
 import { readFileSync } from 'node:fs';
+import { sleep } from '../../async/sleep.ts';
+import { SystemClock } from '../clock.ts';
 import { codeOf } from '../failure.ts';
 import { descriptorOf } from '../network/node-internals.ts';
-import { setTimeout } from '../real-time.ts';
 
 /** The maximum number of descriptors that connections leave free: enough for files that are open only briefly. */
 const KEPT_FOR_FILES = 256;
@@ -50,7 +51,7 @@ export class DescriptorWait {
         const code = codeOf(error);
         if (this.#closeIdle === undefined || (code !== 'EMFILE' && code !== 'ENFILE')) throw error;
       }
-      if (!(await this.#closeIdle())) await new Promise<void>((resolve) => void setTimeout(resolve, RETRY_MS));
+      if (!(await this.#closeIdle())) await sleep(new SystemClock(), RETRY_MS);
     }
   }
 }

@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { LRUCache } from 'lru-cache';
 
 const MAX_BYTES = 64 * 1024 * 1024;
 const ENTRY_BYTES = 256;
@@ -7,33 +8,20 @@ const MAX_KEY_LENGTH = 1024;
 
 /** An LRU cache for what tasks have compiled. It ends with its thread, so a task must be able to rebuild any entry. */
 export class TaskCache {
-  readonly #maxBytes: number;
-  /** The least recently used first. */
-  readonly #entries = new Map<string, { readonly value: unknown; readonly bytes: number }>();
-  #bytes = 0;
+  readonly #entries: LRUCache<string, { readonly value: unknown }>;
 
   constructor(maxBytes = MAX_BYTES) {
-    this.#maxBytes = maxBytes;
+    this.#entries = new LRUCache({ maxSize: maxBytes });
   }
 
   /** Returns the cached value, or creates it. All tasks share the cache, so prefix `key` with the kind of value. */
   get<T>(key: string, create: () => T, bytesOf: (value: T) => number): T {
     const id =
       key.length > MAX_KEY_LENGTH ? `#${createHash('sha256').update(key, 'utf16le').digest('hex')}` : `=${key}`;
-    let entry = this.#entries.get(id);
-    if (entry === undefined) {
-      const value = create();
-      entry = { value, bytes: ENTRY_BYTES + 2 * id.length + bytesOf(value) };
-      if (entry.bytes > this.#maxBytes) return value;
-      this.#bytes += entry.bytes;
-    }
-    this.#entries.delete(id);
-    this.#entries.set(id, entry);
-    for (const [oldest, { bytes }] of this.#entries) {
-      if (this.#bytes <= this.#maxBytes) break;
-      this.#entries.delete(oldest);
-      this.#bytes -= bytes;
-    }
-    return entry.value as T;
+    const entry = this.#entries.get(id);
+    if (entry !== undefined) return entry.value as T;
+    const value = create();
+    this.#entries.set(id, { value }, { size: Math.ceil(ENTRY_BYTES + 2 * id.length + bytesOf(value)) });
+    return value;
   }
 }

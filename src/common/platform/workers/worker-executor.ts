@@ -4,6 +4,7 @@
  */
 
 import { availableParallelism } from 'node:os';
+import { KeyedMutex, Mutex } from '../../async/mutex.ts';
 import { clearTimeout, setTimeout } from '../real-time.ts';
 import { closed, type Executor, type Job, type RunOptions } from './executor.ts';
 import type { ErrorCodec } from './worker-messages.ts';
@@ -44,10 +45,9 @@ export class WorkerExecutor implements Executor {
   /** By client, in the order of their turns. No set is empty. */
   readonly #waiting = new Map<string, Set<Waiting>>();
   #running = 0;
-  /** Resolves when all large jobs have ended. */
-  #largeDone: Promise<unknown> = Promise.resolve();
-  /** The last large job of each client that has one. Never rejects. */
-  readonly #lastLarge = new Map<string, Promise<unknown>>();
+  readonly #largeJobs = new Mutex();
+  /** Only one large job of each client is in the shared queue. */
+  readonly #largeJobsByClient = new KeyedMutex();
   #isClosed = false;
 
   constructor(options: WorkerExecutorOptions) {
@@ -66,7 +66,7 @@ export class WorkerExecutor implements Executor {
     if (this.#isClosed) throw closed(job.name);
     if (isLarge)
       return abandonable(
-        this.#afterOwnLarge(client, () => this.#runLarge(job, input, signal)),
+        this.#largeJobsByClient.run(client, () => this.#runLarge(job, input, signal)),
         signal,
       );
     const thread = isLong ? this.#take() : await this.#turn(client, signal);
@@ -84,20 +84,9 @@ export class WorkerExecutor implements Executor {
     await Promise.all([...this.#all].map((thread) => thread.end(closed('a job'))));
   }
 
-  /** Only one large job of each client is in the shared queue. */
-  #afterOwnLarge<Output>(client: string, run: () => Promise<Output>): Promise<Output> {
-    const done = this.#lastLarge.get(client)?.then(run) ?? run();
-    const forget = (): void => {
-      if (this.#lastLarge.get(client) === ended) this.#lastLarge.delete(client);
-    };
-    const ended = done.then(forget, forget);
-    this.#lastLarge.set(client, ended);
-    return done;
-  }
-
   /** Runs the job after all earlier large ones. */
   #runLarge<Input, Output>(job: Job<Input, Output>, input: Input, signal: AbortSignal | undefined): Promise<Output> {
-    const done = this.#largeDone.then(async () => {
+    return this.#largeJobs.run(async () => {
       signal?.throwIfAborted();
       if (this.#isClosed) throw closed(job.name);
       const thread = this.#start();
@@ -107,8 +96,6 @@ export class WorkerExecutor implements Executor {
         await thread.end(closed(job.name));
       }
     });
-    this.#largeDone = done.catch(() => {});
-    return done;
   }
 
   /** Resolves with a thread when it is the job's turn. */

@@ -7,6 +7,7 @@
 import type { FastifyReply, FastifyRequest, onRequestHookHandler } from 'fastify';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { NodeFacade, ServiceConfig } from '../../../broker/node/facade.ts';
+import { sleep } from '../../../common/async/sleep.ts';
 import { FairPool } from '../../../common/collections/fair-pool.ts';
 import { hostAndPort, isLoopback } from '../../../common/net/address.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
@@ -169,9 +170,7 @@ export class Authentication {
     } catch (failure) {
       if (!(failure instanceof SaslFailure)) throw failure;
       this.#failures.invalid++;
-      await new Promise<void>((resolve) => {
-        this.#clock.after(refusedMs - this.#clock.monotonic(), resolve);
-      });
+      await sleep(this.#clock, refusedMs - this.#clock.monotonic());
       this.#logger.warn({ requestId: request.id, address }, `a login over HTTP failed: ${failure.message}`);
       throw this.#refusal(reply, failure.toClient ?? 'the login is refused');
     } finally {

@@ -1,4 +1,5 @@
 import type { FastifyRequest } from 'fastify';
+import { LRUCache } from 'lru-cache';
 import type { BrokerFacade } from '../../../broker/node/facade.ts';
 import type { LocalClient } from '../../../client/local/local-client.ts';
 import { type Principal, principalName } from '../../../common/security/principal.ts';
@@ -15,8 +16,8 @@ const MAX_CLIENTS = 2 * MAX_UNFINISHED;
 /** The local clients of each connection: one for every user. */
 export class Connections {
   readonly #broker: Pick<BrokerFacade, 'localClient'> | undefined;
-  /** By principal, the least recently used first. */
-  readonly #clients = new WeakMap<Socket, Map<string, LocalClient>>();
+  /** By principal. */
+  readonly #clients = new WeakMap<Socket, LRUCache<string, LocalClient>>();
   readonly #maxRecordBytes: number;
   readonly #outliving = new Set<LocalClient>();
 
@@ -51,23 +52,17 @@ export class Connections {
     const clients = this.#clients.get(socket) ?? this.#begin(socket);
     const key = `${principal.tokenAuthenticated} ${principalName(principal)}`;
     const client = clients.get(key) ?? this.open(socket, principal);
-    clients.delete(key);
     clients.set(key, client);
-    for (const [oldest, left] of clients) {
-      if (clients.size <= MAX_CLIENTS) break;
-      clients.delete(oldest);
-      void left.close();
-    }
     // The connection may have closed while the request waited for its turn.
     if (socket.destroyed) void client.close();
     return client;
   }
 
-  #begin(socket: Socket): Map<string, LocalClient> {
-    const clients = new Map<string, LocalClient>();
+  #begin(socket: Socket): LRUCache<string, LocalClient> {
+    const clients = new LRUCache<string, LocalClient>({ max: MAX_CLIENTS, dispose: (client) => void client.close() });
     this.#clients.set(socket, clients);
     socket.once('close', () => {
-      for (const client of clients.values()) void client.close();
+      for (const client of clients.rvalues()) void client?.close();
     });
     return clients;
   }

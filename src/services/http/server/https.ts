@@ -7,6 +7,7 @@ import type { ServerOptions } from 'node:https';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { NodeFacade, ServiceConfig } from '../../../broker/node/facade.ts';
+import { Mutex } from '../../../common/async/mutex.ts';
 import { ConfigError } from '../../../common/config/config-error.ts';
 import { listenerPrefix } from '../../../common/config/listener-values.ts';
 import type { Settings } from '../../../common/config/settings.ts';
@@ -35,7 +36,7 @@ export class Https {
   readonly #mapper: SslPrincipalMapper;
   readonly #principals = new WeakMap<FastifyRequest['socket'], Principal>();
   #current: ListenerTls;
-  #reloading: Promise<void> = Promise.resolve();
+  readonly #reloads = new Mutex();
 
   private constructor(options: HttpsOptions, mapper: SslPrincipalMapper, tls: ListenerTls) {
     this.#options = options;
@@ -95,7 +96,7 @@ export class Https {
         }
       },
       altered: (settings) => {
-        this.#reloading = this.#reloading.then(() => this.#reload(settings, servers));
+        void this.#reloads.run(() => this.#reload(settings, servers));
       },
     });
   }

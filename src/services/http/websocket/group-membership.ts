@@ -2,6 +2,7 @@ import type { Cluster } from '../../../client/cluster.ts';
 import { type Committer, committedOffsets } from '../../../client/groups/committed-offsets.ts';
 import { GroupMember } from '../../../client/groups/group-member.ts';
 import { isMembershipLost } from '../../../client/groups/member-protocol.ts';
+import { Mutex } from '../../../common/async/mutex.ts';
 
 export interface GroupMembershipOptions {
   readonly cluster: Cluster;
@@ -23,7 +24,7 @@ export interface GroupMembershipOptions {
 export class GroupMembership {
   readonly #options: GroupMembershipOptions;
   readonly #member: GroupMember;
-  #committing: Promise<unknown> = Promise.resolve();
+  readonly #commits = new Mutex();
   /** Ends the wait for the next rebalance. */
   #wake = (): void => {};
 
@@ -97,8 +98,7 @@ export class GroupMembership {
     const positions = [...offsets].map(([partition, offset]) => ({ topic, partition, offset }));
     // Commits run one at a time. Otherwise a retried one could overwrite a later one.
     // Retries for a deleted topic would hold up the stop of the broker.
-    const committed = this.#committing.then(() => this.#member.commit(positions, { passesGone: true }));
-    this.#committing = committed.catch(() => {});
+    const committed = this.#commits.run(() => this.#member.commit(positions, { passesGone: true }));
     try {
       await committed;
       return true;

@@ -1,4 +1,5 @@
 import type { ConsumedMessage } from '../../../client/messages.ts';
+import { exponentialBackoff } from '../../../common/async/retry.ts';
 import { messageBytes } from '../messages.ts';
 import type { Delivery } from './wire.ts';
 
@@ -56,7 +57,7 @@ export class Unacknowledged {
   refuse(id: string, nowMs: number): boolean {
     const entry = this.#entries.get(id);
     if (entry === undefined || entry.dueMs !== null) return false;
-    entry.dueMs = nowMs + Math.min(FIRST_DELAY_MS * 2 ** entry.redelivery, MAX_DELAY_MS);
+    entry.dueMs = nowMs + exponentialBackoff(FIRST_DELAY_MS, MAX_DELAY_MS, entry.redelivery);
     entry.redelivery++;
     this.#refused.add(entry);
     return true;

@@ -6,6 +6,7 @@
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { type Cluster, mayPass, type TopicPartition } from '../../../client/cluster.ts';
 import { EARLIEST, LATEST, listOffsetsOnce, partitionName } from '../../../client/offsets.ts';
+import { Mutex } from '../../../common/async/mutex.ts';
 import type { Scheduler } from '../../../common/async/scheduler.ts';
 import { appendAt, readFrom } from './append-at.ts';
 import type { StoreRecord } from './records.ts';
@@ -36,8 +37,7 @@ export class SchemaStore {
   #copy: Copy | undefined;
   /** Never rejects. */
   #loading: Promise<unknown> | undefined;
-  /** The last change through this store. Never rejects. */
-  #changing: Promise<unknown> = Promise.resolve();
+  readonly #changes = new Mutex();
 
   constructor(topic: string, scheduler: Scheduler) {
     this.#place = { topic, partition: 0 };
@@ -77,7 +77,7 @@ export class SchemaStore {
     const endMs = clock.monotonic() + TIMEOUT_MS;
     const retrying = <R>(work: () => Promise<R>): Promise<R> =>
       retryingUnlessThrottled(cluster, work, endMs - clock.monotonic());
-    const changed = this.#changing.then(async () => {
+    return this.#changes.run(async () => {
       while (clock.monotonic() < endMs) {
         const copy = await retrying(async () => {
           const topicId = await topicIdOf(cluster, this.#place.topic);
@@ -99,8 +99,6 @@ export class SchemaStore {
       }
       throw new KafkaError('REQUEST_TIMED_OUT', `other changes of ${topic} were first; try again`);
     });
-    this.#changing = changed.catch(() => {});
-    return changed;
   }
 
   async #catchUp(cluster: Cluster, topicId: string): Promise<Copy> {

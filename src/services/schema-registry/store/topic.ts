@@ -5,6 +5,7 @@ import { describeConfigsRequest, describeConfigsResponse } from '../../../../pro
 import type { Cluster } from '../../../client/cluster.ts';
 import { throwIfFailed } from '../../../client/errors.ts';
 import { createTopics } from '../../../client/topics.ts';
+import { waitAtMost } from '../../../common/async/sleep.ts';
 import { RegistryError } from '../errors.ts';
 
 const METADATA = [metadataRequest, metadataResponse] as const;
@@ -51,10 +52,7 @@ export async function untilKnownEverywhere(cluster: Cluster, name: string): Prom
   };
   const { brokers } = await cluster.metadata([]);
   const asked = Promise.allSettled(brokers.map(({ nodeId }) => cluster.retrying(() => ask(nodeId), SPREAD_MS)));
-  await new Promise<void>((resolve) => {
-    const timer = cluster.ports.clock.after(SPREAD_MS, resolve);
-    void asked.then(() => timer.cancel()).then(resolve);
-  });
+  await waitAtMost(cluster.ports.clock, SPREAD_MS, asked);
 }
 
 /**

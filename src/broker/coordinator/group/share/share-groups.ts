@@ -4,6 +4,7 @@
  */
 
 import { type KafkaError, toKafkaError } from '../../../../../protocol/errors.ts';
+import { KeyedMutex } from '../../../../common/async/mutex.ts';
 import type { Logger } from '../../../../common/platform/logging/logger.ts';
 import type { MetadataImage } from '../../../metadata/image/image.ts';
 import { rethrowForHeartbeat } from '../../runtime/errors.ts';
@@ -39,8 +40,8 @@ export type Failures = Map<string, Map<number, KafkaError>>;
 
 export class ShareGroups {
   readonly #options: ShareGroupsOptions;
-  /** The last change of state that was begun for each group. Each waits for the one before. Never rejects. */
-  readonly #changes = new Map<string, Promise<unknown>>();
+  /** Changes of state, by group. */
+  readonly #changes = new KeyedMutex();
 
   constructor(options: ShareGroupsOptions) {
     this.#options = options;
@@ -52,8 +53,8 @@ export class ShareGroups {
     const { groupId } = request;
     const beat = (state: GroupState) => shareHeartbeat(state, request, client);
     const outcome = await this.#options.write(groupId, 'share-heartbeat', beat, payer).catch(rethrowForHeartbeat);
-    if (outcome.needsState && !this.#changes.has(groupId))
-      void this.#inTurn(groupId, () => this.#initializeNew(groupId, payer));
+    if (outcome.needsState && !this.#changes.isLocked(groupId))
+      void this.#changes.run(groupId, () => this.#initializeNew(groupId, payer));
     return outcome.response;
   }
 
@@ -72,7 +73,7 @@ export class ShareGroups {
 
   /** Lets an empty or new group begin at these offsets of existing partitions. Its records in flight are forgotten. */
   alterOffsets(groupId: string, startOffsets: StartOffsets, payer?: string): Promise<Failures> {
-    return this.#inTurn(groupId, async () => {
+    return this.#changes.run(groupId, async () => {
       const begin = (state: GroupState) => beginAlteration(state, groupId, startOffsets);
       return this.#initialize(
         groupId,
@@ -84,7 +85,7 @@ export class ShareGroups {
 
   /** Deletes an empty group's state of topics. Resolves with null or an error for each topic that had state. */
   deleteOffsets(groupId: string, topicIds: readonly string[]): Promise<Map<string, KafkaError | null>> {
-    return this.#inTurn(groupId, async () => {
+    return this.#changes.run(groupId, async () => {
       const errors = await this.#deleteState(groupId, topicIds);
       const done = new Set([...errors.keys()].filter((topicId) => errors.get(topicId) === null));
       await this.#options.write(groupId, 'share-state-deleted', (state) => endDeletion(state, groupId, done));
@@ -94,20 +95,10 @@ export class ShareGroups {
 
   /** Deletes an empty group. It stays if some of its state cannot be deleted, so that the request can be repeated. */
   delete(groupId: string): Promise<void> {
-    return this.#inTurn(groupId, async () => {
+    return this.#changes.run(groupId, async () => {
       for (const error of (await this.#deleteState(groupId, null)).values()) if (error !== null) throw error;
       await this.#options.write(groupId, 'delete-group', (state) => deleteGroup(state, groupId));
     });
-  }
-
-  #inTurn<T>(groupId: string, change: () => Promise<T>): Promise<T> {
-    const result = (this.#changes.get(groupId) ?? Promise.resolve()).then(change);
-    const end = (): void => {
-      if (this.#changes.get(groupId) === ended) this.#changes.delete(groupId);
-    };
-    const ended = result.then(end, end);
-    this.#changes.set(groupId, ended);
-    return result;
   }
 
   /** Never rejects: a later heartbeat starts another attempt. */

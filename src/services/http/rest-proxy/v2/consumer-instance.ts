@@ -13,6 +13,7 @@ import {
   type TopicPartition,
 } from '../../../../client/offsets.ts';
 import { PartitionReader, type ReadBatch } from '../../../../client/partition-reader.ts';
+import { Mutex } from '../../../../common/async/mutex.ts';
 import { RestError } from '../rest-error.ts';
 import type { Format } from './formats.ts';
 import { RestCode } from './rest-error.ts';
@@ -46,7 +47,7 @@ export class ConsumerInstance {
   #reader: PartitionReader | undefined;
   /** Messages that were read but not returned, because the answer was full. */
   #left: ConsumedMessage[] = [];
-  #queue: Promise<unknown> = Promise.resolve();
+  readonly #mutex = new Mutex();
 
   constructor(cluster: Cluster, settings: InstanceSettings) {
     this.#cluster = cluster;
@@ -59,7 +60,7 @@ export class ConsumerInstance {
 
   /** Joins the group for these topics at the next read. An empty list leaves the group. */
   subscribe(topics: WantedTopics): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#mutex.run(async () => {
       if (this.#reader !== undefined) throw illegal('Subscription to topics and manual assignment exclude each other');
       this.#seekBack();
       await this.#member?.close();
@@ -78,7 +79,7 @@ export class ConsumerInstance {
   }
 
   assign(partitions: readonly TopicPartition[]): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#mutex.run(async () => {
       if (this.#member !== undefined) throw illegal('Subscription to topics and manual assignment exclude each other');
       const { groupId, offsetReset } = this.settings;
       // Partitions that are already being read continue at their position.
@@ -119,7 +120,7 @@ export class ConsumerInstance {
     { timeoutMs, maxBytes, signal }: { timeoutMs: number; maxBytes: number; signal: AbortSignal },
     shown: (message: ConsumedMessage) => T | Promise<T>,
   ): Promise<T[]> {
-    return this.#inTurn(async () => {
+    return this.#mutex.run(async () => {
       const { clock } = this.#cluster.ports;
       const endMs = clock.monotonic() + timeoutMs;
       while (this.#left.length === 0 && !signal.aborted) {
@@ -150,11 +151,11 @@ export class ConsumerInstance {
   }
 
   seek(offsets: readonly TopicPartitionOffset[]): Promise<void> {
-    return this.#inTurn(async () => this.#seek(offsets));
+    return this.#mutex.run(async () => this.#seek(offsets));
   }
 
   seekTo(place: 'beginning' | 'end', partitions: readonly TopicPartition[]): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#mutex.run(async () => {
       const timestamp = place === 'beginning' ? EARLIEST : LATEST;
       const there = await existing(this.#cluster, partitions);
       const offsets = await listOffsets(this.#cluster, there, timestamp, 'read_committed');
@@ -164,7 +165,7 @@ export class ConsumerInstance {
 
   /** Commits the given offsets, or those of all returned messages. */
   commit(offsets: readonly TopicPartitionOffset[] | null): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#mutex.run(async () => {
       const wanted = offsets ?? this.#handedOut();
       // The client would wait a minute for a missing partition, and the instance's other requests with it.
       const there = new Set(await existing(this.#cluster, offsets ?? []));
@@ -182,7 +183,7 @@ export class ConsumerInstance {
   }
 
   close(): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#mutex.run(async () => {
       this.#seekBack();
       const { autoCommit, groupId } = this.settings;
       try {
@@ -227,12 +228,6 @@ export class ConsumerInstance {
   #seekBack(): void {
     this.#seek(this.#handedOut());
     this.#left = [];
-  }
-
-  #inTurn<T>(work: () => Promise<T>): Promise<T> {
-    const done = this.#queue.then(work);
-    this.#queue = done.catch(() => {});
-    return done;
   }
 }
 

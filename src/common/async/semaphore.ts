@@ -1,0 +1,33 @@
+/** Limits how many pieces of work run at a time. The others begin in the order of their arrival. */
+export class Semaphore {
+  readonly #size: () => number;
+  readonly #waiting: (() => void)[] = [];
+  #running = 0;
+
+  /** @param size read whenever work arrives or ends, so it may change */
+  constructor(size: () => number) {
+    this.#size = size;
+  }
+
+  /** Rejects without calling `work` if the signal is aborted when its turn comes. */
+  async run<T>(signal: AbortSignal | undefined, work: () => Promise<T>): Promise<T> {
+    await new Promise<void>((begin) => {
+      this.#waiting.push(begin);
+      this.#fill();
+    });
+    try {
+      signal?.throwIfAborted();
+      return await work();
+    } finally {
+      this.#running--;
+      this.#fill();
+    }
+  }
+
+  #fill(): void {
+    while (this.#waiting.length > 0 && this.#running < this.#size()) {
+      this.#running++;
+      this.#waiting.shift()!();
+    }
+  }
+}

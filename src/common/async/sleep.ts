@@ -1,0 +1,32 @@
+/** Waiting on the injected clock (ADR 0082). */
+import type { Clock, Timer, TimerKind } from '../platform/clock.ts';
+
+/** Resolves after `ms`, or rejects with the signal's reason as soon as it is aborted. */
+export function sleep(clock: Clock, ms: number, signal?: AbortSignal, kind?: TimerKind): Promise<void> {
+  return new Promise((resolve, reject) => {
+    signal?.throwIfAborted();
+    const abort = (): void => {
+      timer.cancel();
+      reject(signal?.reason);
+    };
+    const wake = (): void => {
+      signal?.removeEventListener('abort', abort);
+      resolve();
+    };
+    const timer = clock.after(ms, wake, kind);
+    signal?.addEventListener('abort', abort, { once: true });
+  });
+}
+
+/** Waits for `work`, but resolves after `ms` at the latest. The work goes on. */
+export async function waitAtMost(clock: Clock, ms: number, work: Promise<unknown> | undefined): Promise<void> {
+  let timer: Timer | undefined;
+  const timeout = new Promise<void>((resolve) => {
+    timer = clock.after(ms, resolve);
+  });
+  try {
+    await Promise.race([work, timeout]);
+  } finally {
+    timer?.cancel();
+  }
+}
