@@ -4,11 +4,11 @@ import { gunzipSync } from 'node:zlib';
 import { expect, test } from 'vitest';
 import { SslPrincipalMapper } from '../../../src/common/security/ssl-principal-mapper.ts';
 
-interface ResponseCounts {
+interface Mapping {
   readonly rules: string;
   readonly refused?: true;
   /** One for each name; null where Kafka has none. */
-  readonly responses?: readonly (string | null)[];
+  readonly answers?: readonly (string | null)[];
 }
 
 const [first, ...rest] = gunzipSync(readFileSync(new URL('../../golden/ssl-principals.jsonl.gz', import.meta.url)))
@@ -16,35 +16,35 @@ const [first, ...rest] = gunzipSync(readFileSync(new URL('../../golden/ssl-princ
   .trimEnd()
   .split('\n');
 const names: string[] = JSON.parse(first!);
-const golden: ResponseCounts[] = rest.map((line) => JSON.parse(line));
+const golden: Mapping[] = rest.map((line) => JSON.parse(line));
 
-function ours(rules: string): ResponseCounts {
+function ours(rules: string): Mapping {
   let mapper: SslPrincipalMapper;
   try {
     mapper = new SslPrincipalMapper(rules);
   } catch {
     return { rules, refused: true };
   }
-  const responses = names.map((name) => {
+  const answers = names.map((name) => {
     try {
       return mapper.principalOf(name);
     } catch {
       return null;
     }
   });
-  return { rules, responses };
+  return { rules, answers };
 }
 
 /** What Java knows and neither RE2 nor JavaScript does. */
 const JAVA_ALONE = ['\\Z', '&&', 'a++', '[[:', '(?x)', '\\p{IsAlphabetic}', '\\h', '(?>'];
-const isJavas = ({ rules }: ResponseCounts): boolean => JAVA_ALONE.some((each) => rules.includes(each));
+const isJavas = ({ rules }: Mapping): boolean => JAVA_ALONE.some((each) => rules.includes(each));
 
 test('rules map names as in Kafka', () => {
   const differing = golden.flatMap((kafkas) => {
     const own = ours(kafkas.rules);
     return isJavas(kafkas) || JSON.stringify(own) === JSON.stringify(kafkas) ? [] : [{ own, kafkas }];
   });
-  expect(golden.filter((each) => !isJavas(each) && each.responses !== undefined).length).toBeGreaterThan(300);
+  expect(golden.filter((each) => !isJavas(each) && each.answers !== undefined).length).toBeGreaterThan(300);
   expect(differing).toEqual([]);
 });
 
