@@ -3,6 +3,7 @@
 import {
   AclOperation,
   AclPermission,
+  aclCodeName,
   CLUSTER_NAME,
   PatternType,
   ResourceType,
@@ -138,5 +139,5 @@ function codeOf(codes: Readonly<Record<string, number>>, text: string, what: str
 }
 
 function nameOf(codes: Readonly<Record<string, number>>, code: number): string {
-  return (Object.entries(codes).find(([, each]) => each === code)?.[0] ?? String(code)).toLowerCase();
+  return (aclCodeName(codes, code) ?? String(code)).toLowerCase();
 }

@@ -4,6 +4,7 @@ import {
   type Acl,
   AclOperation,
   AclPermission,
+  aclCodeName,
   CLUSTER_NAME,
   PatternType,
   ResourceType,
@@ -176,5 +177,5 @@ function isOne(codes: Codes, code: number): boolean {
 }
 
 function nameOf(codes: Codes, code: number): string {
-  return Object.entries(codes).find(([, each]) => each === code)?.[0] ?? 'UNKNOWN';
+  return aclCodeName(codes, code) ?? 'UNKNOWN';
 }

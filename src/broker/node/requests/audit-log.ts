@@ -1,6 +1,6 @@
 /** Logs refused and administrative requests as `samsa.audit`: the user, the address, and the ACLs that decided. */
 
-import { AclOperation, AclPermission, PatternType, ResourceType } from '../../../../protocol/acls.ts';
+import { AclOperation, AclPermission, aclCodeName, PatternType, ResourceType } from '../../../../protocol/acls.ts';
 import { ErrorCode, type ErrorName, errorName } from '../../../../protocol/errors.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
@@ -103,20 +103,16 @@ export class AuditLog {
 }
 
 function described({ isAllowed, operation, resourceType, name, by }: AccessDecision): string {
-  const what = `${nameOf(AclOperation, operation)} on ${nameOf(ResourceType, resourceType)} ${JSON.stringify(cut(name))}`;
+  const what = `${aclCodeName(AclOperation, operation)} on ${aclCodeName(ResourceType, resourceType)} ${JSON.stringify(cut(name))}`;
   if (by === 'no ACL')
     return isAllowed ? `${what} is allowed by allow.everyone.if.no.acl.found` : `no ACL allows ${what}`;
   const pattern =
-    by === 'super.users' ? '' : `${nameOf(PatternType, by.patternType)} ${JSON.stringify(by.resourceName)}`;
+    by === 'super.users' ? '' : `${aclCodeName(PatternType, by.patternType)} ${JSON.stringify(by.resourceName)}`;
   const rule =
     by === 'super.users'
       ? by
-      : `the ACL ${nameOf(AclPermission, by.permissionType)} ${by.principal} from ${by.host} ${nameOf(AclOperation, by.operation)} on ${pattern}`;
+      : `the ACL ${aclCodeName(AclPermission, by.permissionType)} ${by.principal} from ${by.host} ${aclCodeName(AclOperation, by.operation)} on ${pattern}`;
   return `${what} is ${isAllowed ? 'allowed' : 'denied'} by ${rule}`;
-}
-
-function nameOf(codes: Readonly<Record<string, number>>, code: number): string | undefined {
-  return Object.keys(codes).find((name) => codes[name] === code);
 }
 
 function cut(text: string): string {

@@ -1,6 +1,14 @@
 /** `/v3/clusters/{id}/acls`. */
+
 import type { FastifyInstance } from 'fastify';
-import { type Acl, AclOperation, AclPermission, PatternType, ResourceType } from '../../../../../protocol/acls.ts';
+import {
+  type Acl,
+  AclOperation,
+  AclPermission,
+  aclCodeName,
+  PatternType,
+  ResourceType,
+} from '../../../../../protocol/acls.ts';
 import { createAcls, deleteAcls, describeAcls } from '../../../../admin/acls.ts';
 import type { HttpContext } from '../../context.ts';
 import type { FromSchema } from '../../open-api/from-schema.ts';
@@ -82,7 +90,7 @@ function codeOf(codes: Readonly<Record<string, number>>, name: string): number {
 }
 
 function nameOf(codes: Readonly<Record<string, number>>, code: number): string {
-  return Object.entries(codes).find(([, each]) => each === code)?.[0] ?? 'UNKNOWN';
+  return aclCodeName(codes, code) ?? 'UNKNOWN';
 }
 
 function aclResource(scope: Scope, acl: Acl): Resource {
