@@ -7,7 +7,7 @@ import { planBalance } from './balancer/plan.ts';
 import { bytesOf } from './balancer/shares.ts';
 import { count, type Finding } from './health/finding.ts';
 import { planned, sampleLayout } from './layout.ts';
-import { awaitMoves, carryOut, DroppedMovesError, type Transfer } from './reassignments.ts';
+import { awaitReassignments, DroppedReassignmentsError, executeReassignments, type Transfer } from './reassignments.ts';
 
 /** Plans in a row that may lose moves, before the work fails. */
 const MAX_PLANS = 3;
@@ -83,7 +83,7 @@ export async function previewBalance(
   return { layout, moves, findings };
 }
 
-/** Resolves when the cluster is even. Rejects as `carryOut` does. */
+/** Resolves when the cluster is even. Rejects as `executeReassignments` does. */
 export function balanceCluster(cluster: Cluster, options: RunOptions & { readonly sampleMs: number }): Promise<void> {
   return planAndMove(cluster, () => previewBalance(cluster, options), options);
 }
@@ -92,20 +92,20 @@ export function balanceCluster(cluster: Cluster, options: RunOptions & { readonl
 export async function planAndMove(cluster: Cluster, plan: () => Promise<Preview>, options: RunOptions): Promise<void> {
   const { onEvent } = options;
   for (let plans = 1; ; plans++) {
-    await awaitEarlierMoves(cluster, options);
+    await awaitEarlierReassignments(cluster, options);
     const preview = await plan();
     onEvent({ type: 'plan', ...preview });
     try {
-      return await runMoves(cluster, preview.moves, options);
+      return await runReassignments(cluster, preview.moves, options);
     } catch (failure) {
-      if (!(failure instanceof DroppedMovesError) || plans === MAX_PLANS) throw failure;
+      if (!(failure instanceof DroppedReassignmentsError) || plans === MAX_PLANS) throw failure;
       onEvent({ type: 'finding', finding: { status: 'warning', text: `${failure.message}; planning again` } });
     }
   }
 }
 
 /** Waits until none of the chosen partitions moves. Returns whether one did. */
-export async function awaitEarlierMoves(
+export async function awaitEarlierReassignments(
   cluster: Cluster,
   { signal, onEvent }: RunOptions,
   isChosen?: (each: TopicPartition) => boolean,
@@ -118,12 +118,12 @@ export async function awaitEarlierMoves(
       text: `waiting for ${count(left, 'earlier move')}; \`samsa cluster moves cancel\` cancels them`,
     });
   };
-  await awaitMoves(cluster, signal, onWait, isChosen);
+  await awaitReassignments(cluster, signal, onWait, isChosen);
   return hasWaited;
 }
 
-/** `carryOut` with events for its progress. */
-export function runMoves(
+/** `executeReassignments` with events for its progress. */
+export function runReassignments(
   cluster: Cluster,
   moves: readonly Transfer[],
   { bytesPerSecond, signal, onEvent, mayResize = false }: RunOptions & { readonly mayResize?: boolean },
@@ -142,5 +142,5 @@ export function runMoves(
     onCopying(0);
   };
   if (moves.length > 0) onCopying(0);
-  return carryOut(cluster, moves, { bytesPerSecond, signal, mayResize, onProgress, onCopying });
+  return executeReassignments(cluster, moves, { bytesPerSecond, signal, mayResize, onProgress, onCopying });
 }

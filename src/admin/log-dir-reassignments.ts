@@ -23,7 +23,7 @@ type Wish = TopicPartition & {
 };
 
 /** The replicas that are not in their wanted directories yet. Rejects with LOG_DIR_NOT_FOUND for an unknown path. */
-export async function planLogDirMoves(cluster: Cluster, wishes: readonly Wish[]): Promise<LogDirMove[]> {
+export async function planLogDirReassignments(cluster: Cluster, wishes: readonly Wish[]): Promise<LogDirMove[]> {
   const known = new Map<number, { dir: LogDir; replicas: Map<string, number> }[]>();
   const moves: LogDirMove[] = [];
   for (const { topic, partition, replicas, log_dirs: paths = replicas.map(() => 'any') } of wishes) {

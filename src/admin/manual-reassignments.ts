@@ -2,13 +2,13 @@
 import { KafkaError } from '../../protocol/errors.ts';
 import type { Cluster, TopicPartition } from '../client/cluster.ts';
 import { partitionName } from '../client/offsets.ts';
-import { awaitEarlierMoves, type RunOptions, runMoves } from './balance.ts';
+import { awaitEarlierReassignments, type RunOptions, runReassignments } from './balance.ts';
 import { sizesIn } from './health/cluster-health.ts';
 import { askForLogDirs } from './health/log-dir-health.ts';
 import { readLayout } from './layout.ts';
-import { type LogDirMove, planLogDirMoves, requestLogDirs } from './log-dir-reassignments.ts';
-import { removeMoveThrottles } from './reassignment-throttles.ts';
-import { cancelMoves, type Transfer } from './reassignments.ts';
+import { type LogDirMove, planLogDirReassignments, requestLogDirs } from './log-dir-reassignments.ts';
+import { removeReassignmentThrottles } from './reassignment-throttles.ts';
+import { cancelReassignments, type Transfer } from './reassignments.ts';
 import { listReassignments } from './replicas.ts';
 import { matchPartitions, type PartitionChoice } from './topic-patterns.ts';
 
@@ -23,14 +23,17 @@ export interface Assignment extends TopicPartition {
   readonly log_dirs?: readonly string[] | undefined;
 }
 
-export interface ChosenMoves {
+export interface ManualReassignments {
   /** Without the partitions that already have their replicas. */
   readonly moves: Transfer[];
   readonly logDirs: LogDirMove[];
 }
 
 /** Checks all assignments, so that none begins if one is wrong. Rejects with the error that the controller would answer. */
-export async function planChosenMoves(cluster: Cluster, assignments: readonly Assignment[]): Promise<ChosenMoves> {
+export async function planManualReassignments(
+  cluster: Cluster,
+  assignments: readonly Assignment[],
+): Promise<ManualReassignments> {
   const { brokers, partitions } = await readLayout(cluster);
   const present = new Map(partitions.map((each) => [partitionName(each), each]));
   const seen = new Set<string>();
@@ -52,24 +55,24 @@ export async function planChosenMoves(cluster: Cluster, assignments: readonly As
       throw invalid('none of these replicas is in sync');
     return [{ topic, partition, from, to, bytes: now.bytes * added.length }];
   });
-  return { moves, logDirs: await planLogDirMoves(cluster, assignments) };
+  return { moves, logDirs: await planLogDirReassignments(cluster, assignments) };
 }
 
 /**
- * Waits for earlier moves of these partitions, and then carries the assignments out as `carryOut` does. Moves between the log directories of a
+ * Waits for earlier moves of these partitions, and then carries the assignments out as `executeReassignments` does. Moves between the log directories of a
  * broker continue in the background.
  */
-export async function runChosenMoves(
+export async function runManualReassignments(
   cluster: Cluster,
   assignments: readonly Assignment[],
   options: RunOptions,
 ): Promise<void> {
   const names = new Set(assignments.map(partitionName));
-  const hasWaited = await awaitEarlierMoves(cluster, options, (each) => names.has(partitionName(each)));
-  const { moves, logDirs } = await planChosenMoves(cluster, assignments);
+  const hasWaited = await awaitEarlierReassignments(cluster, options, (each) => names.has(partitionName(each)));
+  const { moves, logDirs } = await planManualReassignments(cluster, assignments);
   await requestLogDirs(cluster, logDirs, 'may be missing');
   // Earlier moves may be those of a killed command, which has left its throttles.
-  if (moves.length > 0 || hasWaited) await runMoves(cluster, moves, { ...options, mayResize: true });
+  if (moves.length > 0 || hasWaited) await runReassignments(cluster, moves, { ...options, mayResize: true });
   await requestLogDirs(cluster, logDirs, 'exist');
 }
 
@@ -77,7 +80,7 @@ export async function runChosenMoves(
  * The moves in progress, sorted. `bytes` is what the new replicas need together, and `copied` what they have. Both are null
  * if the leader does not tell its size.
  */
-export async function describeMoves(cluster: Cluster) {
+export async function describeReassignments(cluster: Cluster) {
   const ongoing = await cluster.retrying(() => listReassignments(cluster));
   if (ongoing.length === 0) return [];
   const { brokers } = await cluster.metadata([...new Set(ongoing.map(({ topic }) => topic))]);
@@ -98,14 +101,14 @@ export async function describeMoves(cluster: Cluster) {
 
 /**
  * Gives the chosen partitions their earlier replicas back, and removes the throttles that no move needs. Returns the cancelled
- * `moves`, and the moves that `cancelMoves` has `spared`.
+ * `moves`, and the moves that `cancelReassignments` has `spared`.
  */
-export async function cancelChosenMoves(cluster: Cluster, choice: PartitionChoice, dryRun: boolean) {
+export async function cancelManualReassignments(cluster: Cluster, choice: PartitionChoice, dryRun: boolean) {
   const names = new Set((await matchPartitions(cluster, choice)).map(partitionName));
   const isChosen = (each: TopicPartition): boolean => names.has(partitionName(each));
-  const chosen = (await describeMoves(cluster)).filter(isChosen);
-  const cancelled = new Set((await cancelMoves(cluster, isChosen, dryRun)).map(partitionName));
-  if (!dryRun && cancelled.size > 0) await cluster.retrying(() => removeMoveThrottles(cluster));
+  const chosen = (await describeReassignments(cluster)).filter(isChosen);
+  const cancelled = new Set((await cancelReassignments(cluster, isChosen, dryRun)).map(partitionName));
+  if (!dryRun && cancelled.size > 0) await cluster.retrying(() => removeReassignmentThrottles(cluster));
   const ongoing = new Set((await cluster.retrying(() => listReassignments(cluster))).map(partitionName));
   return {
     moves: chosen.filter((move) => cancelled.has(partitionName(move))),

@@ -29,7 +29,7 @@ type Copy = Pick<Move, 'topic' | 'partition' | 'from' | 'to'>;
  * @param bytesPerSecond what each broker sends at most for these moves, and what it receives at most
  * @param sparesOthers a broker that has a rate keeps it
  */
-export async function throttleMoves(
+export async function throttleReassignments(
   cluster: Cluster,
   moves: readonly Copy[],
   bytesPerSecond: number,
@@ -56,9 +56,9 @@ export async function throttleMoves(
 /**
  * Removes the throttles that no reassignment needs, even if a killed command has left them: the throttled replicas of
  * partitions that do not move, and the rates of all live brokers if nothing moves.
- * @param own removes only what `throttleMoves` has set for these moves
+ * @param own removes only what `throttleReassignments` has set for these moves
  */
-export async function removeMoveThrottles(
+export async function removeReassignmentThrottles(
   cluster: Cluster,
   own?: { readonly moves: readonly Copy[]; readonly bytesPerSecond: number },
 ): Promise<void> {

@@ -8,7 +8,7 @@ import type { Move } from './balancer/layout.ts';
 import { sizesIn } from './health/cluster-health.ts';
 import { askForLogDirs } from './health/log-dir-health.ts';
 import { electLeaders } from './partitions.ts';
-import { removeMoveThrottles, throttleMoves } from './reassignment-throttles.ts';
+import { removeReassignmentThrottles, throttleReassignments } from './reassignment-throttles.ts';
 import { alterReassignments, listReassignments } from './replicas.ts';
 import { tierReports } from './tiers.ts';
 
@@ -31,7 +31,7 @@ const METADATA_LAG_MS = 10_000;
 export type Transfer = Omit<Move, 'reason'>;
 type Reassignment = Awaited<ReturnType<typeof listReassignments>>[number];
 
-export interface MoveOptions {
+export interface ReassignmentOptions {
   /** For each broker, in each direction. */
   readonly bytesPerSecond: number;
   /** Whether the throttles of others stay as they are, even if no move needs them. */
@@ -52,7 +52,7 @@ interface Dropped {
 }
 
 /** The other moves are complete. A new plan may find another way for these. */
-export class DroppedMovesError extends KafkaError {
+export class DroppedReassignmentsError extends KafkaError {
   constructor([first, ...others]: readonly Dropped[]) {
     const more = others.length === 0 ? '' : ` (and ${others.length} more)`;
     super('INVALID_REPLICA_ASSIGNMENT', `${partitionName(first!.move)}${more} was not moved: ${first!.why}`);
@@ -64,13 +64,19 @@ type PartitionNow = TopicMetadata['partitions'][number];
 /**
  * Resolves when the partitions have their new replicas and leaders. A move that is in progress already is continued. It drops a
  * move if the partition has changed since the plan, or if a broker is down, full or without its remote storage, and rejects with a
- * `DroppedMovesError` after the other moves. After an abort or another failure it cancels its reassignments, and rejects. It
+ * `DroppedReassignmentsError` after the other moves. After an abort or another failure it cancels its reassignments, and rejects. It
  * removes the throttles in any case.
  */
-export async function carryOut(cluster: Cluster, moves: readonly Transfer[], options: MoveOptions): Promise<void> {
+export async function executeReassignments(
+  cluster: Cluster,
+  moves: readonly Transfer[],
+  options: ReassignmentOptions,
+): Promise<void> {
   const { bytesPerSecond, sparesOthers, mayResize, signal, onProgress } = options;
   const unthrottle = () =>
-    cluster.retrying(() => removeMoveThrottles(cluster, sparesOthers === true ? { moves, bytesPerSecond } : undefined));
+    cluster.retrying(() =>
+      removeReassignmentThrottles(cluster, sparesOthers === true ? { moves, bytesPerSecond } : undefined),
+    );
   const [done, dropped]: [Transfer[], Dropped[]] = [[], []];
   let batch: readonly Transfer[] = [];
   try {
@@ -83,7 +89,7 @@ export async function carryOut(cluster: Cluster, moves: readonly Transfer[], opt
       const outdated = await cluster.retrying(() => outdatedOf(cluster, next));
       dropped.push(...outdated);
       batch = next.filter((move) => !outdated.some((each) => each.move === move));
-      await cluster.retrying(() => throttleMoves(cluster, batch, bytesPerSecond, sparesOthers));
+      await cluster.retrying(() => throttleReassignments(cluster, batch, bytesPerSecond, sparesOthers));
       const targets = batch.map(({ topic, partition, to }) => ({ topic, partition, replicas: to }));
       await cluster.retrying(() => alterReassignments(cluster, targets, mayResize));
       const onArrival = (arrived: readonly Transfer[]): void => {
@@ -95,14 +101,14 @@ export async function carryOut(cluster: Cluster, moves: readonly Transfer[], opt
     }
   } catch (failure) {
     try {
-      await cancelOwn(cluster, batch);
+      await cancelOwnReassignments(cluster, batch);
     } finally {
       await unthrottle();
     }
     throw failure;
   }
   await unthrottle();
-  if (dropped.length > 0) throw new DroppedMovesError(dropped);
+  if (dropped.length > 0) throw new DroppedReassignmentsError(dropped);
 }
 
 function smallMovesPerSecond(bytesPerSecond: number): number {
@@ -122,10 +128,12 @@ function* batchesOf(moves: readonly Transfer[], bytesPerSecond: number): Generat
   if (batch.length > 0) yield batch;
 }
 
-/** Cancels all reassignments of the cluster as `cancelMoves` does, and removes their throttles. */
-export async function stopMoves(cluster: Cluster): Promise<{ readonly cancelled: number; readonly spared: number }> {
-  const cancelled = await cancelMoves(cluster, () => true);
-  await cluster.retrying(() => removeMoveThrottles(cluster));
+/** Cancels all reassignments of the cluster as `cancelReassignments` does, and removes their throttles. */
+export async function cancelAllReassignments(
+  cluster: Cluster,
+): Promise<{ readonly cancelled: number; readonly spared: number }> {
+  const cancelled = await cancelReassignments(cluster, () => true);
+  await cluster.retrying(() => removeReassignmentThrottles(cluster));
   return { cancelled: cancelled.length, spared: (await cluster.retrying(() => listReassignments(cluster))).length };
 }
 
@@ -133,7 +141,7 @@ export async function stopMoves(cluster: Cluster): Promise<{ readonly cancelled:
  * Cancels the chosen reassignments, and returns them. It spares a move whose new replica is in sync while an old one is not. The
  * partition would lose that replica: it could fall below `min.insync.replicas`, or lose acknowledged records.
  */
-export function cancelMoves(
+export function cancelReassignments(
   cluster: Cluster,
   isChosen: (each: Reassignment) => boolean,
   dryRun = false,
@@ -155,7 +163,7 @@ export function cancelMoves(
 }
 
 /** Waits until no chosen reassignment is in progress. `onWait` gets their number each time it changes. */
-export async function awaitMoves(
+export async function awaitReassignments(
   cluster: Cluster,
   signal: AbortSignal,
   onWait: (count: number) => void,
@@ -169,10 +177,10 @@ export async function awaitMoves(
   }
 }
 
-/** Cancels moves as `cancelMoves` does. A partition that somebody else has given another target goes on moving. */
-export function cancelOwn(cluster: Cluster, moves: readonly Transfer[]): Promise<unknown> {
+/** Cancels moves as `cancelReassignments` does. A partition that somebody else has given another target goes on moving. */
+export function cancelOwnReassignments(cluster: Cluster, moves: readonly Transfer[]): Promise<unknown> {
   const targets = new Map(moves.map((move) => [partitionName(move), move.to.join()]));
-  return cancelMoves(cluster, (each) => targets.get(partitionName(each)) === each.target.join());
+  return cancelReassignments(cluster, (each) => targets.get(partitionName(each)) === each.target.join());
 }
 
 /** A plan may be hours old when its last moves begin. */
@@ -196,7 +204,11 @@ async function outdatedOf(cluster: Cluster, moves: readonly Transfer[]): Promise
 }
 
 /** `onProgress` gets only the moves that have arrived since its last call. Returns the moves that it has given up. */
-async function awaitBatch(cluster: Cluster, batch: readonly Transfer[], options: MoveOptions): Promise<Dropped[]> {
+async function awaitBatch(
+  cluster: Cluster,
+  batch: readonly Transfer[],
+  options: ReassignmentOptions,
+): Promise<Dropped[]> {
   const { signal, onProgress, onCopying } = options;
   const { clock } = cluster.ports;
   const dropped: Dropped[] = [];
@@ -221,7 +233,7 @@ async function awaitBatch(cluster: Cluster, batch: readonly Transfer[], options:
       ({ move, isFinal }) => isFinal || inspectedMs - wellMs.get(move)! > BROKER_TIMEOUT_MS,
     );
     if (hopeless.length === 0) continue;
-    await cancelOwn(
+    await cancelOwnReassignments(
       cluster,
       hopeless.map(({ move }) => move),
     );

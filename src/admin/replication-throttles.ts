@@ -1,7 +1,7 @@
 /** Shows, sets and removes the throttles of replication (KIP-73), whoever has set them. */
 import type { Cluster } from '../client/cluster.ts';
 import { alterConfigs, ConfigOperation, ConfigResourceType, describeConfigs, topicConfigs } from '../client/configs.ts';
-import { RATES, throttleMoves } from './reassignment-throttles.ts';
+import { RATES, throttleReassignments } from './reassignment-throttles.ts';
 import { listReassignments } from './replicas.ts';
 import { matchTopics } from './topic-patterns.ts';
 
@@ -64,7 +64,7 @@ export async function setThrottle(
   for (const id of brokers) await write(cluster, BROKER, `${id}`, `${bytesPerSecond}`, dryRun);
   for (const topic of topics) await write(cluster, TOPIC, topic, '*', dryRun);
   const moves = ongoing.map((each) => ({ ...each, from: each.origin, to: each.target }));
-  if (!dryRun) await cluster.retrying(() => throttleMoves(cluster, moves, bytesPerSecond));
+  if (!dryRun) await cluster.retrying(() => throttleReassignments(cluster, moves, bytesPerSecond));
   return { bytesPerSecond, brokers, topics, moves: moves.length };
 }
 

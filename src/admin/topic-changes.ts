@@ -8,7 +8,7 @@ import type { Cluster } from '../client/cluster.ts';
 import { alterConfigs, ConfigOperation, ConfigResourceType, describeConfigs } from '../client/configs.ts';
 import { unlessDeleted } from '../client/errors.ts';
 import type { SystemTopics } from '../common/config/system-topics.ts';
-import { awaitEarlierMoves, type RunOptions, runMoves } from './balance.ts';
+import { awaitEarlierReassignments, type RunOptions, runReassignments } from './balance.ts';
 import { MIN_ISR } from './health/partition-health.ts';
 import { readLayout } from './layout.ts';
 import { addPartitions } from './partitions.ts';
@@ -113,14 +113,14 @@ export async function changeTopics(
   const names = new Set(planned.topics.map(({ topic }) => topic));
   const hasWaited =
     wish.replicationFactor !== undefined &&
-    (await awaitEarlierMoves(cluster, options, ({ topic }) => names.has(topic)));
+    (await awaitEarlierReassignments(cluster, options, ({ topic }) => names.has(topic)));
   const { topics, moves, minIsrs } = hasWaited ? await planTopicChanges(cluster, wish) : planned;
   const lowered = new Map([...minIsrs].filter(([, { before, during }]) => during < before));
   let lacking: string[];
   try {
     for (const [topic, { during }] of lowered) await lowerMinIsr(cluster, topic, during).catch(unlessDeleted);
     // Earlier moves may be those of a killed command, which has left its throttles.
-    if (moves.length > 0 || hasWaited) await runMoves(cluster, moves, { ...options, mayResize: true });
+    if (moves.length > 0 || hasWaited) await runReassignments(cluster, moves, { ...options, mayResize: true });
     lacking = await topicsLackingReplicas(cluster, minIsrs);
     for (const { topic, partitions, configs } of topics) {
       options.signal.throwIfAborted();

@@ -12,7 +12,7 @@ import { setExcluded } from '../excluded-brokers.ts';
 import { quorumOf, replicaOf } from '../health/controllers.ts';
 import { isSilent } from '../health/quorum-health.ts';
 import { planned, readLayout } from '../layout.ts';
-import { cancelMoves } from '../reassignments.ts';
+import { cancelReassignments } from '../reassignments.ts';
 import {
   checkMachineCanLeave,
   checkQuorum,
@@ -37,7 +37,7 @@ export async function planNodeRemoval(
 }
 
 /**
- * Empties a node, and takes it out of the quorum and the registrations. Rejects as `planNodeRemoval` and `carryOut` do.
+ * Empties a node, and takes it out of the quorum and the registrations. Rejects as `planNodeRemoval` and `executeReassignments` do.
  * @param options with `wait` it waits until the node has stopped. Otherwise it resolves with `empty` while the node runs
  */
 export async function removeNode(
@@ -118,7 +118,7 @@ async function planEmptying(cluster: Cluster, id: number): Promise<Preview> {
 async function empty(cluster: Cluster, id: number, options: RunOptions): Promise<void> {
   for (;;) {
     // A move to this broker would be in vain, and would never end if the broker is down.
-    for (const each of await cancelMoves(
+    for (const each of await cancelReassignments(
       cluster,
       ({ origin, target }) => target.includes(id) && !origin.includes(id),
     )) {

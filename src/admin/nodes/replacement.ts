@@ -16,7 +16,7 @@ import { quorumOf, replicaOf } from '../health/controllers.ts';
 import { count, type Finding } from '../health/finding.ts';
 import { isSilent } from '../health/quorum-health.ts';
 import { readLayout } from '../layout.ts';
-import { removeMoveThrottles, throttleMoves } from '../reassignment-throttles.ts';
+import { removeReassignmentThrottles, throttleReassignments } from '../reassignment-throttles.ts';
 import { addController } from './controllers.ts';
 import { membershipOf } from './membership.ts';
 import { someOf } from './removal.ts';
@@ -138,7 +138,7 @@ async function awaitReplicas(
   }));
   onEvent({ type: 'step', text: `node ${id} copies ${count(all.length, 'replica')}` });
   try {
-    await cluster.retrying(() => throttleMoves(cluster, moves, bytesPerSecond, true));
+    await cluster.retrying(() => throttleReassignments(cluster, moves, bytesPerSecond, true));
     for (let left = all; left.length > 0; ) {
       await sleep(cluster.ports.clock, POLL_MS, signal);
       left = await behind();
@@ -152,7 +152,7 @@ async function awaitReplicas(
       onEvent({ type: 'progress', done, moves: all.length, copiedBytes: bytes - missing, bytes });
     }
   } finally {
-    await cluster.retrying(() => removeMoveThrottles(cluster, { moves, bytesPerSecond }));
+    await cluster.retrying(() => removeReassignmentThrottles(cluster, { moves, bytesPerSecond }));
   }
 }
 

@@ -1,7 +1,7 @@
 /** Declares the commands that talk to a cluster. Their code is loaded when they run. */
 import { type Command, InvalidArgumentError } from 'commander';
 import { watchOutputReader } from '../../common/platform/output-reader.ts';
-import { addAdminCommands } from './admin-commands.ts';
+import { addAdminCommands } from './cluster-commands.ts';
 import { collect, integer, type Run, withClientOptions, withMoveOptions } from './options.ts';
 import type { ClientEnvironment, ClientFlags } from './session.ts';
 

@@ -14,7 +14,7 @@ import { ConfigResourceType } from '../../client/configs.ts';
 import { errorOf, throwIfFailed } from '../../client/errors.ts';
 import { EARLIEST, LATEST, listOffsets, partitionName } from '../../client/offsets.ts';
 import { type MoveFlags, rateOf, showEvent, stoppable } from './cluster/balance.ts';
-import { showTransfers } from './cluster/moves.ts';
+import { showTransfers } from './cluster/reassignments.ts';
 import { configEntries } from './configs.ts';
 import { byText, type Output } from './output.ts';
 import { parseAssignment, type Session, UsageError } from './session.ts';

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { balanceCluster, type RunEvent } from '../../../src/admin/balance.ts';
 import { removeNode } from '../../../src/admin/nodes/removal.ts';
 import { planReplacement, replaceNode } from '../../../src/admin/nodes/replacement.ts';
-import { stopMoves } from '../../../src/admin/reassignments.ts';
+import { cancelAllReassignments } from '../../../src/admin/reassignments.ts';
 import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
 import { reassign } from '../../support/reassign.ts';
 import { forSeeds, overSeeds } from '../seeds.ts';
@@ -154,11 +154,11 @@ test('a move is not cancelled if the partition needs its new replica', long, asy
   await world.finish(reassign(world.client, ORDERS, [{ partitionIndex: 0, replicas: [1, 4, 5] }]));
   await world.until('broker 4 is in sync', () => world.partitions[0]!.isr.includes(4), TIMEOUT_MS);
   await world.stop(3);
-  expect(await world.finish(stopMoves(world.client))).toEqual({ cancelled: 0, spared: 1 });
+  expect(await world.finish(cancelAllReassignments(world.client))).toEqual({ cancelled: 0, spared: 1 });
   world.start(world.machine(3));
   await world.until('broker 3 is in sync', () => world.partitions[0]!.isr.includes(3), TIMEOUT_MS);
   await world.run(INTERVAL_MS);
-  expect(await world.finish(stopMoves(world.client))).toEqual({ cancelled: 1, spared: 0 });
+  expect(await world.finish(cancelAllReassignments(world.client))).toEqual({ cancelled: 1, spared: 0 });
 });
 
 test('a voter whose disk is gone gets its vote and its replicas again', long, async () => {

@@ -6,7 +6,7 @@ import { changeFeatures } from '../../../src/admin/nodes/features.ts';
 import { planNodeRemoval, removeNode } from '../../../src/admin/nodes/removal.ts';
 import { planReplacement, replaceNode } from '../../../src/admin/nodes/replacement.ts';
 import { electLeaders } from '../../../src/admin/partitions.ts';
-import { carryOut } from '../../../src/admin/reassignments.ts';
+import { executeReassignments } from '../../../src/admin/reassignments.ts';
 import { alterReassignments } from '../../../src/admin/replicas.ts';
 import { changeTopics, planTopicChanges } from '../../../src/admin/topic-changes.ts';
 import { ConfigResourceType } from '../../../src/client/configs.ts';
@@ -170,7 +170,7 @@ test('the throttle also limits how many empty partitions move in a second', asyn
   const arrivals: [second: number, done: number][] = [];
   const startMs = world.time.now();
   await world.finish(
-    carryOut(world.client, moves, {
+    executeReassignments(world.client, moves, {
       bytesPerSecond: 3e6,
       mayResize: true,
       signal: new AbortController().signal,

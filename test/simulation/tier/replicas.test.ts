@@ -5,7 +5,7 @@ import { ErrorCode } from '../../../protocol/errors.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import { buildEndTxnMarker } from '../../../protocol/records/control.ts';
 import { electLeaders } from '../../../src/admin/partitions.ts';
-import { carryOut } from '../../../src/admin/reassignments.ts';
+import { executeReassignments } from '../../../src/admin/reassignments.ts';
 import { Tier } from '../../../src/broker/tier/tier.ts';
 import * as api from '../../support/apis.ts';
 import { reassign } from '../../support/reassign.ts';
@@ -90,7 +90,7 @@ it('a move to a broker that cannot read the store is given up, with the reason',
   world.store.faults.lostBefore = 1;
   const move = { ...PARTITION, from: [1], to: [2], bytes: 1000 };
   const options = { bytesPerSecond: 1e9, signal: new AbortController().signal, onProgress: () => {} };
-  await expect(world.within(carryOut(world.client, [move], options))).rejects.toThrow(
+  await expect(world.within(executeReassignments(world.client, [move], options))).rejects.toThrow(
     'orders-0 was not moved: remote storage fails on broker 2: the connection',
   );
 });

@@ -7,8 +7,8 @@ import { type Layout, type Move, REASONS } from '../../../admin/balancer/layout.
 import { planBalance, planRemoval } from '../../../admin/balancer/plan.ts';
 import { count, type Finding } from '../../../admin/health/finding.ts';
 import { planned, readLayout, sampleLayout } from '../../../admin/layout.ts';
-import { removeMoveThrottles } from '../../../admin/reassignment-throttles.ts';
-import { cancelMoves, cancelOwn, carryOut } from '../../../admin/reassignments.ts';
+import { removeReassignmentThrottles } from '../../../admin/reassignment-throttles.ts';
+import { cancelOwnReassignments, cancelReassignments, executeReassignments } from '../../../admin/reassignments.ts';
 import { clientConfig } from '../../../client/client-config.ts';
 import { Cluster } from '../../../client/cluster.ts';
 import { partitionName } from '../../../client/offsets.ts';
@@ -136,7 +136,7 @@ export class AutoBalancer {
     const stored = batchIn(image);
     if (stored !== undefined) {
       this.#tell(`continues ${count(stored.moves.length, 'move')}`);
-      await this.#carryOut(term, stored);
+      await this.#executeReassignments(term, stored);
       return false;
     }
     const { samsaAutoBalanceIntervalMs: intervalMs, samsaAutoBalanceLostBrokerMs: lostMs } = this.#config;
@@ -156,7 +156,7 @@ export class AutoBalancer {
     if (await this.#awaitsOthers(cluster, lost)) return false;
     // The next moves would take such a rate for an operator's, and keep it.
     for (const bytesPerSecond of this.#history.leftRates(image))
-      await cluster.retrying(() => removeMoveThrottles(cluster, { moves: [], bytesPerSecond }));
+      await cluster.retrying(() => removeReassignmentThrottles(cluster, { moves: [], bytesPerSecond }));
     const missed = lost.filter((id) => hasReplicas(image, id));
     const stuck = missed.length > 0 ? await this.#replace(term, missed) : 0;
     if (stuck === null) return false;
@@ -188,7 +188,7 @@ export class AutoBalancer {
     const ongoing = ongoingReassignments(this.#metadata.image(), null).flatMap(({ partitions }) => partitions);
     const isHopeless = (adding: readonly number[]): boolean => adding.some((id) => lost.includes(id));
     if (ongoing.some(({ addingReplicas }) => isHopeless(addingReplicas))) {
-      for (const each of await cancelMoves(cluster, ({ origin, target }) =>
+      for (const each of await cancelReassignments(cluster, ({ origin, target }) =>
         isHopeless(target.filter((id) => !origin.includes(id))),
       )) {
         this.#logger.warn(
@@ -247,14 +247,14 @@ export class AutoBalancer {
       const written = next.reduce((sum, move) => sum + (traffic.get(partitionName(move)) ?? 0) * move.to.length, 0);
       const batch = { bytesPerSecond: this.#config.samsaAutoBalanceBytesPerSecond + written, moves: next };
       await storeBatch(term.cluster, batch);
-      await this.#carryOut(term, batch);
+      await this.#executeReassignments(term, batch);
       at += next.length;
     }
   }
 
-  async #carryOut({ cluster, ending: { signal } }: Term, { moves, bytesPerSecond }: Batch): Promise<void> {
+  async #executeReassignments({ cluster, ending: { signal } }: Term, { moves, bytesPerSecond }: Batch): Promise<void> {
     try {
-      await carryOut(cluster, moves, { bytesPerSecond, sparesOthers: true, signal, onProgress() {} });
+      await executeReassignments(cluster, moves, { bytesPerSecond, sparesOthers: true, signal, onProgress() {} });
     } catch (failure) {
       // The next round must not begin again what somebody has cancelled.
       this.#history.disturb();
@@ -267,8 +267,8 @@ export class AutoBalancer {
   async #cancelStoredBatch(cluster: Cluster): Promise<void> {
     const batch = batchIn(this.#metadata.image());
     if (batch === undefined) return;
-    await cancelOwn(cluster, batch.moves);
-    await cluster.retrying(() => removeMoveThrottles(cluster, batch));
+    await cancelOwnReassignments(cluster, batch.moves);
+    await cluster.retrying(() => removeReassignmentThrottles(cluster, batch));
     await storeBatch(cluster, null);
   }
 

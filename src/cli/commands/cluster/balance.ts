@@ -5,7 +5,7 @@ import { REASONS } from '../../../admin/balancer/layout.ts';
 import { bytesOf, sharesOf } from '../../../admin/balancer/shares.ts';
 import { valueOnAnyBroker } from '../../../admin/excluded-brokers.ts';
 import { count } from '../../../admin/health/finding.ts';
-import { stopMoves } from '../../../admin/reassignments.ts';
+import { cancelAllReassignments } from '../../../admin/reassignments.ts';
 import { partitionName } from '../../../client/offsets.ts';
 import { AUTO_BALANCE } from '../../../common/config/balance-keys.ts';
 import { bytesPerSecondOf, withoutUnit } from '../../../common/config/units.ts';
@@ -44,7 +44,7 @@ export async function balance(
 }
 
 async function stop({ cluster, output }: Session): Promise<number> {
-  const { cancelled, spared } = await stopMoves(cluster);
+  const { cancelled, spared } = await cancelAllReassignments(cluster);
   output.json({ cancelled, spared });
   output.line(`cancelled ${count(cancelled, 'move')}, and removed the throttles`);
   if (spared > 0) {

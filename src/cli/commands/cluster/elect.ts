@@ -5,7 +5,7 @@ import { count } from '../../../admin/health/finding.ts';
 import { partitionName } from '../../../client/offsets.ts';
 import { ExitCode } from '../../exit-code.ts';
 import { type Session, UsageError } from '../session.ts';
-import type { ChoiceFlags } from './moves.ts';
+import type { ChoiceFlags } from './reassignments.ts';
 
 const WARNING =
   'An unclean election loses the acknowledged messages that the new leader lacks, also when the old leader returns.\n' +

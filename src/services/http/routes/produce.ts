@@ -5,12 +5,12 @@ import type { LocalClient } from '../../../client/local/local-client.ts';
 import type { Message } from '../../../client/messages.ts';
 import type { HttpContext } from '../context.ts';
 import type { KeptResponse, Outcome } from '../idempotence.ts';
+import { type IdempotencyHeaders, idempotencyHeaders, respondOnce, send } from '../idempotent-requests.ts';
 import { type JsonRecord, MANY_RECORDS, toJsonOutcome, toMessage, toMessages } from '../messages.ts';
 import type { FromSchema } from '../open-api/from-schema.ts';
 import { failures, record, schemaChoice, topicName, writtenOffsets } from '../open-api/schemas.ts';
 import { Producers, type UnfinishedProduce } from '../producers.ts';
 import { encoded } from '../schema-messages.ts';
-import { type IdempotencyHeaders, idempotencyHeaders, respondOnce, send } from './once.ts';
 
 type ProduceBody = FromSchema<ReturnType<typeof bodySchema>>;
 

@@ -10,12 +10,12 @@ import { Transactions } from '../../../client/transactions/transactions.ts';
 import type { HttpContext } from '../context.ts';
 import { parseMember } from '../group-member-name.ts';
 import type { KeptResponse } from '../idempotence.ts';
+import { type IdempotencyHeaders, idempotencyHeaders, respondOnce, send } from '../idempotent-requests.ts';
 import { toJsonOutcome, toMessages } from '../messages.ts';
 import { parseOffsets } from '../offset-vector.ts';
 import type { FromSchema } from '../open-api/from-schema.ts';
 import { failures, groupId, offset, partition, record, topicName, writtenOffsets } from '../open-api/schemas.ts';
 import { problemOf } from '../problem.ts';
-import { type IdempotencyHeaders, idempotencyHeaders, respondOnce, send } from './once.ts';
 
 type TransactionBody = FromSchema<ReturnType<typeof bodySchema>>;
 /** What a group has read of a topic: the `next` of `/consume` with the names of both. */

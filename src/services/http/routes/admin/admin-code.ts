@@ -4,10 +4,10 @@ export { balanceCluster, previewBalance } from '../../../../admin/balance.ts';
 export { sharesOf } from '../../../../admin/balancer/shares.ts';
 export { holdElections, planElections } from '../../../../admin/elections.ts';
 export {
-  cancelChosenMoves,
-  describeMoves,
-  planChosenMoves,
-  runChosenMoves,
+  cancelManualReassignments,
+  describeReassignments,
+  planManualReassignments,
+  runManualReassignments,
 } from '../../../../admin/manual-reassignments.ts';
 export { addController, listControllers, removeController } from '../../../../admin/nodes/controllers.ts';
 export { changeFeatures, listFeatures } from '../../../../admin/nodes/features.ts';

@@ -138,9 +138,9 @@ export function longOperationRoutes(app: FastifyInstance, context: HttpContext, 
       const { preview, partitions, throttle } = request.body;
       const { admin, cluster } = await access(request, preview);
       const bytesPerSecond = rateOf(throttle);
-      const planned = await admin.planChosenMoves(cluster, partitions);
+      const planned = await admin.planManualReassignments(cluster, partitions);
       if (preview) return { ...planned, changed: false };
-      const work: Work = (own, run) => admin.runChosenMoves(own, partitions, { ...run, bytesPerSecond });
+      const work: Work = (own, run) => admin.runManualReassignments(own, partitions, { ...run, bytesPerSecond });
       return start(request, reply, 'Moves of partitions', work);
     },
   );

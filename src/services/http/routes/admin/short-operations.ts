@@ -33,7 +33,7 @@ function moveRoutes(app: FastifyInstance, access: Access): void {
     described('listMoves', 'The moves in progress, whoever has started them', schemas.moveList),
     async (request): HandlerResponse<'moveList'> => {
       const { admin, cluster } = await access(request, true);
-      return { moves: await admin.describeMoves(cluster) };
+      return { moves: await admin.describeReassignments(cluster) };
     },
   );
   app.post<Body<'cancellation'>>(
@@ -44,7 +44,7 @@ function moveRoutes(app: FastifyInstance, access: Access): void {
     async (request): HandlerResponse<'cancelled'> => {
       const { preview, topics = [], partition } = request.body;
       const { admin, cluster } = await access(request, preview);
-      return { ...(await admin.cancelChosenMoves(cluster, { topics, partition }, preview)), changed: !preview };
+      return { ...(await admin.cancelManualReassignments(cluster, { topics, partition }, preview)), changed: !preview };
     },
   );
 }

@@ -1,10 +1,10 @@
 /** Requests with an `Idempotency-Key`, which are carried out once however often they are sent. */
 import type { FastifyReply, FastifyRequest } from 'fastify';
-import type { LocalClient } from '../../../client/local/local-client.ts';
-import { principalName } from '../../../common/security/principal.ts';
-import type { HttpContext } from '../context.ts';
-import type { KeptResponse, Outcome } from '../idempotence.ts';
-import type { UnfinishedProduce } from '../producers.ts';
+import type { LocalClient } from '../../client/local/local-client.ts';
+import { principalName } from '../../common/security/principal.ts';
+import type { HttpContext } from './context.ts';
+import type { KeptResponse, Outcome } from './idempotence.ts';
+import type { UnfinishedProduce } from './producers.ts';
 
 export interface IdempotencyHeaders {
   readonly 'idempotency-key'?: string;

@@ -3,10 +3,10 @@ import { text as readAll } from 'node:stream/consumers';
 import { count } from '../../../admin/health/finding.ts';
 import {
   type Assignment,
-  cancelChosenMoves,
-  describeMoves,
-  planChosenMoves,
-  runChosenMoves,
+  cancelManualReassignments,
+  describeReassignments,
+  planManualReassignments,
+  runManualReassignments,
 } from '../../../admin/manual-reassignments.ts';
 import type { Transfer } from '../../../admin/reassignments.ts';
 import { listThrottles, removeThrottles, setThrottle, type Throttles } from '../../../admin/replication-throttles.ts';
@@ -25,7 +25,7 @@ interface ThrottleFlags {
 }
 
 export async function listMoves({ cluster, output }: Session): Promise<void> {
-  const moves = await describeMoves(cluster);
+  const moves = await describeReassignments(cluster);
   output.json(moves);
   if (output.isJson) return;
   if (moves.length === 0) return output.line('no partition is moving');
@@ -48,21 +48,21 @@ export async function startMoves(
   if (pairs.length === 0 && file === undefined) throw new UsageError('nothing to move: give orders-0=2,3 or --file');
   const ofFile = file === undefined ? [] : parsePlan(file === '-' ? await readAll(stdin) : readText(file), file);
   const assignments = [...ofFile, ...pairs.map(parseMove)];
-  const plan = await planChosenMoves(cluster, assignments);
+  const plan = await planManualReassignments(cluster, assignments);
   output.json(plan);
   showTransfers(session, plan.moves);
   for (const move of plan.logDirs) output.line(`${partitionName(move)} goes to ${move.path} of broker ${move.broker}`);
   if (plan.moves.length + plan.logDirs.length === 0) output.line('nothing to move');
   return stoppable(session, async (signal) => {
     if (flags.dryRun === true) return;
-    await runChosenMoves(cluster, assignments, { bytesPerSecond, signal, onEvent: showEvent(session) });
+    await runManualReassignments(cluster, assignments, { bytesPerSecond, signal, onEvent: showEvent(session) });
   });
 }
 
 export async function cancelMoves(session: Session, topics: readonly string[], flags: ChoiceFlags) {
   const { cluster, output } = session;
   const { partition, dryRun = false } = flags;
-  const { moves, spared } = await cancelChosenMoves(cluster, { topics, partition }, dryRun);
+  const { moves, spared } = await cancelManualReassignments(cluster, { topics, partition }, dryRun);
   output.json({ moves, spared, changed: !dryRun });
   if (!output.isJson && moves.length > 0) output.table(moves.map(rowOf), ['partition', 'from', 'to']);
   output.line(`${dryRun ? 'would cancel' : 'cancelled'} ${count(moves.length, 'move')}`);
