@@ -12,6 +12,10 @@ import { DecodeError } from './wire/decode-error.ts';
 import { Reader } from './wire/reader.ts';
 import { Writer } from './wire/writer.ts';
 
+/**
+ * Encodes and decodes one message at one version.
+ * @example const request = codec(metadataRequest, 12).decode(new Reader(bytes));
+ */
 export interface Codec<M extends Message = Message> {
   readonly message: M;
   readonly version: number;
@@ -26,6 +30,10 @@ export interface Codec<M extends Message = Message> {
   encodeInSteps(value: Encodable<M>, writer: Writer): Generator<undefined, void>;
 }
 
+/**
+ * Options of `codec`.
+ * @example codec(metadataRequest, 12, { exact: true });
+ */
 export interface CodecOptions {
   /** All int64 fields are `bigint`, so that no digits are lost (`samsa wire`). */
   readonly exact?: boolean;
@@ -34,7 +42,10 @@ export interface CodecOptions {
 const codecs = new WeakMap<Message, Map<number, Codec>>();
 const exactCodecs = new WeakMap<Message, Map<number, Codec>>();
 
-/** The codec of `message` at `version`. Throws `RangeError` for an unknown version. */
+/**
+ * The codec of `message` at `version`. Throws `RangeError` for an unknown version.
+ * @example codec(metadataRequest, 12).encode({ topics: null }, new Writer());
+ */
 export function codec<M extends Message>(message: M, version: number, options: CodecOptions = {}): Codec<M> {
   const cache = options.exact === true ? exactCodecs : codecs;
   let versions = cache.get(message);
@@ -50,7 +61,10 @@ export function codec<M extends Message>(message: M, version: number, options: C
   return found as Codec<M>;
 }
 
-/** Decodes a message that fills `buffer`. Throws `DecodeError` if bytes are left over. */
+/**
+ * Decodes a message that fills `buffer`. Throws `DecodeError` if bytes are left over.
+ * @example const { topics } = decodeWhole(metadataRequest, 12, bytes);
+ */
 export function decodeWhole<M extends Message>(message: M, version: number, buffer: Buffer): Decoded<M> {
   const reader = new Reader(buffer);
   const value = codec(message, version).decode(reader);
@@ -76,7 +90,10 @@ export function decodePayload<M extends Message>(message: M, version: number, pa
   return value;
 }
 
-/** Encodes one message into one buffer. */
+/**
+ * Encodes one message into one buffer.
+ * @example const bytes = encodeWhole(metadataRequest, 12, { topics: [{ name: 'orders' }] });
+ */
 export function encodeWhole<M extends Message>(message: M, version: number, value: Encodable<M>): Buffer {
   const writer = new Writer();
   codec(message, version).encode(value, writer);

@@ -4,6 +4,10 @@
  */
 import { StringTooLong } from './wire/decode-error.ts';
 
+/**
+ * Kafka's error codes by name.
+ * @example ErrorCode.NOT_LEADER_OR_FOLLOWER; // 6
+ */
 export const ErrorCode = {
   UNKNOWN_SERVER_ERROR: -1,
   NONE: 0,
@@ -145,6 +149,10 @@ export const ErrorCode = {
   CONTROLLER_ID_NOT_REGISTERED: 136,
 } as const;
 
+/**
+ * The name of a Kafka error.
+ * @example const name: ErrorName = 'OFFSET_OUT_OF_RANGE';
+ */
 export type ErrorName = keyof typeof ErrorCode;
 
 const RETRIABLE: ReadonlySet<ErrorName> = new Set<ErrorName>([
@@ -186,12 +194,18 @@ const nameByCode = new Map<number, ErrorName>(
   Object.entries(ErrorCode).map(([name, code]) => [code, name as ErrorName]),
 );
 
-/** The name of an error code. As in Kafka's clients, unknown codes are `UNKNOWN_SERVER_ERROR`. */
+/**
+ * The name of an error code. As in Kafka's clients, unknown codes are `UNKNOWN_SERVER_ERROR`.
+ * @example errorName(6); // 'NOT_LEADER_OR_FOLLOWER'
+ */
 export function errorName(code: number): ErrorName {
   return nameByCode.get(code) ?? 'UNKNOWN_SERVER_ERROR';
 }
 
-/** Whether a client may retry the request. */
+/**
+ * Whether a client may retry the request.
+ * @example isRetriable('NOT_LEADER_OR_FOLLOWER'); // true
+ */
 export function isRetriable(name: ErrorName): boolean {
   return RETRIABLE.has(name);
 }
@@ -199,6 +213,7 @@ export function isRetriable(name: ErrorName): boolean {
 /**
  * A failure with the Kafka error that the client gets. The message is for people. As in Kafka (`ApiException`), it has no
  * stack trace: a request can cause hundreds of thousands of these errors, and traces would take seconds and gigabytes.
+ * @example await broker.deleteTopic('missing').catch((error: KafkaError) => console.log(error.error));
  */
 export class KafkaError extends Error {
   override readonly name = 'KafkaError';

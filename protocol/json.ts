@@ -5,12 +5,19 @@
  */
 import { type Field, type Fields, inVersions, isTagged, type Message, type ScalarKind } from './schema/table.ts';
 
+/**
+ * A JSON value.
+ * @example const json: Json = { topics: null };
+ */
 export type Json = JsonWith<never>;
 /** JSON that may contain values of type `T`, for callers that format some scalars themselves. */
 export type JsonWith<T> = null | boolean | number | string | T | JsonWith<T>[] | { [name: string]: JsonWith<T> };
 type Struct = Readonly<Record<string, unknown>>;
 
-/** Converts a decoded `message` to JSON. */
+/**
+ * Converts a decoded `message` to JSON.
+ * @example const json = toJson(metadataRequest, 12, decodeWhole(metadataRequest, 12, bytes));
+ */
 export function toJson(message: Message, version: number, value: Struct): Json {
   return toJsonWith(message, version, value, scalarToJson);
 }
@@ -92,7 +99,10 @@ function isDefault(field: Field, value: unknown): boolean {
   }
 }
 
-/** Converts JSON to a value for an exact codec. Refuses unknown names. */
+/**
+ * Converts JSON to a value for an exact codec. Refuses unknown names.
+ * @example const value = fromJson(metadataRequest, { topics: [{ name: 'orders' }] });
+ */
 export function fromJson(message: Message, json: Json): Struct {
   return structFromJson(message.fields, json, message.name);
 }

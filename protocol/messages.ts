@@ -7,7 +7,10 @@ const byName = new Map<string, Message>();
 for (const { request, response } of apis) byName.set(request.name, request).set(response.name, response);
 for (const message of persisted) byName.set(message.name, message);
 
-/** Finds a message by Kafka's name (`ProduceRequest`, `GroupMetadataValue`, `RequestHeader`). */
+/**
+ * Finds a message by Kafka's name (`ProduceRequest`, `GroupMetadataValue`, `RequestHeader`).
+ * @example const metadataRequest = messageNamed('MetadataRequest');
+ */
 export function messageNamed(name: string): Message | undefined {
   return byName.get(name);
 }

@@ -1,12 +1,8 @@
 /** `samsa`: a broker inside a Node process. */
 export { KafkaError } from '../protocol/errors.ts';
-export type { BrokerConfig } from './broker/config/broker-config.ts';
-export { type ConfigSources, loadBrokerConfig } from './broker/config/load-broker-config.ts';
-export { Broker, type BrokerOptions } from './broker/node/broker.ts';
-export type { LocalClientOptions } from './broker/node/local-clients.ts';
+export type { ConfigSources } from './broker/config/load-broker-config.ts';
 export type { TopicMetadata } from './client/cluster.ts';
 export type { ConsumedMessage } from './client/consumed-message.ts';
-export type { LocalClient } from './client/local/local-client.ts';
 export type { Message } from './client/messages.ts';
 export type { Isolation } from './client/offsets.ts';
 export type { ProducedMessage } from './client/produced-message.ts';
@@ -15,7 +11,6 @@ export type { Queue } from './client/queue/queue.ts';
 export type { QueueMessage } from './client/queue/queue-message.ts';
 export { Reject } from './client/queue/reject.ts';
 export type { Worker } from './client/queue/worker.ts';
-export type { NewTopic } from './client/topics.ts';
 export { ConfigError } from './common/config/config-error.ts';
 export type { Logger } from './common/platform/logging/logger.ts';
 export { silentLogger } from './common/platform/logging/logger.ts';
@@ -28,9 +23,16 @@ export type { EmbeddedBroker, TestClock } from './embedded/embedded-broker.ts';
 export type { ConsumeOptions, EmbeddedQueueOptions, WaitOptions } from './embedded/embedded-client.ts';
 export type { Fault, FaultEffect, FaultTarget } from './embedded/fault.ts';
 export { BrokerFailedError } from './embedded/launch.ts';
-export { type ServeHttpOptions, serveHttp } from './embedded/serve-http.ts';
+export {
+  Broker,
+  type BrokerConfig,
+  type BrokerOptions,
+  type HttpServer,
+  loadBrokerConfig,
+  type ServeHttpOptions,
+  serveHttp,
+} from './embedded/standalone-broker.ts';
 export { type StartBrokerOptions, startBroker } from './embedded/start-broker.ts';
 export { startCluster } from './embedded/start-cluster.ts';
 export type { MessageStream, StartOffset, StreamOptions } from './embedded/stream.ts';
 export type { Transaction } from './embedded/transaction.ts';
-export type { HttpServer } from './services/http/server/http-server.ts';

@@ -61,6 +61,7 @@ export { BATCH_HEADER_BYTES, LOG_OVERHEAD_BYTES } from './record.ts';
  * The header of a batch or legacy message inside a buffer. Fields are read on access. All bytes up to `sizeInBytes`
  * must exist, which `batches` ensures. 64-bit fields are the nearest double. `batches` has checked those that a broker
  * computes with, and timestamps also have an exact property.
+ * @example const { baseOffset, count } = new BatchView(bytes);
  */
 export class BatchView {
   readonly buffer: Buffer;
@@ -244,6 +245,7 @@ export class BatchView {
  * The complete batches in `[start, end)`. An incomplete one at the end is ignored. Throws `CORRUPT_MESSAGE` for an
  * invalid size, magic or base offset, and `INVALID_RECORD` for a producer id outside ±(2^53 − 1). Does not check
  * checksums; use `isValid`.
+ * @example for (const batch of batches(bytes)) console.log(batch.baseOffset, batch.isValid());
  */
 export function* batches(buffer: Buffer, start = 0, end = buffer.length): Generator<BatchView> {
   let at = start;
@@ -303,6 +305,7 @@ function corrupt(at: number, what: string): KafkaError {
  * The records of a batch. Compressed batches are decompressed at the first record. Throws `INVALID_RECORD` for invalid
  * bytes, `MESSAGE_TOO_LARGE` for more than `maxDecompressedBytes`, and `UNSUPPORTED_COMPRESSION_TYPE`. Does not check
  * the checksum.
+ * @example for (const { offset, value } of records(new BatchView(bytes))) console.log(offset, value);
  */
 export function records(batch: BatchView, options: RecordsOptions = {}): Generator<Record> {
   const maxBytes = options.maxDecompressedBytes ?? DEFAULT_MAX_DECOMPRESSED_BYTES;

@@ -27,6 +27,10 @@ import { writeRecord } from './record-codec.ts';
 
 export { buildLegacy } from './legacy.ts';
 
+/**
+ * The header fields and compression of a new batch.
+ * @example buildBatch([], { baseOffset: 10, producerId: 7, producerEpoch: 0 });
+ */
 export interface BatchOptions {
   readonly baseOffset?: number;
   readonly compression?: CompressionType;
@@ -51,6 +55,7 @@ export interface BatchOptions {
 /**
  * Builds a batch of magic 2. Offset deltas count up from 0 unless the records have their own. Without records the
  * result is the empty batch that compaction leaves for an idempotent producer.
+ * @example const batch = buildBatch([{ timestamp: Date.now(), key: null, value: Buffer.from('tea') }]);
  */
 export function buildBatch(newRecords: Iterable<NewRecord>, options: BatchOptions = {}): Buffer {
   const body = writeRecords(newRecords, options.deleteHorizonMs ?? null);

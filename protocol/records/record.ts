@@ -3,12 +3,19 @@ export { BATCH_HEADER_BYTES, LOG_OVERHEAD_BYTES } from './layout.ts';
 
 export type TimestampType = 'CreateTime' | 'LogAppendTime' | 'NoTimestampType';
 
+/**
+ * A header of a record. Keys may repeat.
+ * @example const header: RecordHeader = { key: 'source', value: Buffer.from('shop') };
+ */
 export interface RecordHeader {
   readonly key: string;
   readonly value: Buffer | null;
 }
 
-/** A record read from a batch. Key and value are views into the batch, or into its decompressed records. */
+/**
+ * A record read from a batch. Key and value are views into the batch, or into its decompressed records.
+ * @example const all: Record[] = [...records(new BatchView(bytes))];
+ */
 export interface Record {
   readonly offset: number;
   /** In milliseconds. If `exactTimestamp` is not null, this is the nearest double. */
@@ -25,6 +32,7 @@ export interface Record {
 /**
  * A record to write into a batch. A `Record` can be used as well, but only `offsetDelta` preserves gaps between
  * offsets.
+ * @example const record: NewRecord = { timestamp: Date.now(), key: null, value: Buffer.from('tea') };
  */
 export interface NewRecord {
   readonly timestamp: number;
@@ -37,6 +45,10 @@ export interface NewRecord {
   readonly offsetDelta?: number;
 }
 
+/**
+ * Options of `records`.
+ * @example records(new BatchView(bytes), { maxDecompressedBytes: 1_000_000 });
+ */
 export interface RecordsOptions {
   /** The maximum size of a batch's records after decompression. Larger ones cause `MESSAGE_TOO_LARGE`. */
   readonly maxDecompressedBytes?: number;

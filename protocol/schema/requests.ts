@@ -2,6 +2,10 @@
 import * as messages from './index.ts';
 import type { Message } from './table.ts';
 
+/**
+ * The schemas of an API's request and response.
+ * @example const names = apis.map(({ request }: Api) => request.name);
+ */
 export interface Api {
   readonly request: Message;
   readonly response: Message;
@@ -9,6 +13,10 @@ export interface Api {
 
 const byName = new Map<string, Message>(Object.values(messages).map((message) => [message.name, message]));
 
+/**
+ * All Kafka APIs.
+ * @example const listGroups = apis.find(({ request }) => request.name === 'ListGroupsRequest');
+ */
 export const apis: readonly Api[] = [...byName.values()]
   .filter(({ name }) => name.endsWith('Request'))
   .map((request) => ({ request, response: byName.get(request.name.replace(/Request$/, 'Response'))! }))

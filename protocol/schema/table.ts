@@ -146,7 +146,10 @@ export function array<const E extends ScalarKind | Fields, const O extends Field
 
 export type ListenerType = 'broker' | 'controller';
 
-/** One message: a request, a response, a header, or a persisted record's key or value. */
+/**
+ * One message: a request, a response, a header, or a persisted record's key or value.
+ * @example const { apiKey, versions }: Message = metadataRequest;
+ */
 export interface Message<F extends Fields = Fields> {
   /** Kafka's name: `ProduceRequest`, `GroupMetadataValue`. */
   readonly name: string;
@@ -161,9 +164,15 @@ export interface Message<F extends Fields = Fields> {
   readonly fields: F;
 }
 
-/** The type of a decoded `M`. */
+/**
+ * The type of a decoded `M`.
+ * @example const request: Decoded<Message> = decodeWhole(metadataRequest, 12, bytes);
+ */
 export type Decoded<M extends Message> = StructOut<M['fields']>;
-/** The type that encoding `M` accepts. */
+/**
+ * The type that encoding `M` accepts.
+ * @example const request: Encodable<Message> = { topics: null };
+ */
 export type Encodable<M extends Message> = StructIn<M['fields']>;
 
 /** Declares a message and infers its types. */
@@ -171,6 +180,10 @@ export function message<const F extends Fields>(definition: Message<F>): Message
   return definition;
 }
 
+/**
+ * An inclusive range of versions.
+ * @example const { low, high }: VersionRange = versionRange('0-12');
+ */
 export interface VersionRange {
   readonly low: number;
   readonly high: number;
@@ -182,7 +195,10 @@ const MAX_VERSION = 32767;
 /** Cached: compiling a codec needs each field's versions several times, and there are few different texts. */
 const ranges = new Map<Versions, VersionRange>();
 
-/** "3+" → 3…32767, "0-12" → 0…12, "4" → 4…4, "none" or undefined → empty. */
+/**
+ * "3+" → 3…32767, "0-12" → 0…12, "4" → 4…4, "none" or undefined → empty.
+ * @example const latest = versionRange(metadataRequest.versions).high;
+ */
 export function versionRange(versions: Versions | undefined): VersionRange {
   if (versions === undefined || versions === 'none') return NO_VERSIONS;
   let range = ranges.get(versions);
@@ -200,6 +216,10 @@ function parseRange(versions: Versions): VersionRange {
   return { low, high: match[2] === '+' ? MAX_VERSION : Number(match[3] ?? low) };
 }
 
+/**
+ * Whether a range such as "3+" contains `version`.
+ * @example inVersions('3+', 4); // true
+ */
 export function inVersions(versions: Versions | undefined, version: number): boolean {
   const { low, high } = versionRange(versions);
   return version >= low && version <= high;

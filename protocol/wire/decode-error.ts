@@ -1,4 +1,7 @@
-/** The only error that decoding throws: the bytes do not follow the protocol. */
+/**
+ * The only error that decoding throws: the bytes do not follow the protocol.
+ * @example const isMalformed = (error: unknown) => error instanceof DecodeError;
+ */
 export class DecodeError extends Error {
   readonly code = 'DECODE_ERROR';
   override readonly name = 'DecodeError';
@@ -7,7 +10,10 @@ export class DecodeError extends Error {
 /** A message has more elements than its reader or writer accepts. */
 export class TooManyElements extends DecodeError {}
 
-/** A value that the message's schema does not allow. Except for `StringTooLong`, this is a bug of the encoding side. */
+/**
+ * A value that the message's schema does not allow. Except for `StringTooLong`, this is a bug of the encoding side.
+ * @example const isInvalidValue = (error: unknown) => error instanceof EncodeError;
+ */
 export class EncodeError extends Error {
   readonly code = 'ENCODE_ERROR';
   override readonly name: string = 'EncodeError';

@@ -18,21 +18,24 @@ const MAX_LARGE_IDS = 500;
 /**
  * Reads Kafka's primitive types from a buffer, forward only. Checks that the bytes exist before it reads or allocates
  * anything, and throws `DecodeError` otherwise. Returned buffers are views, not copies.
+ * @example const frameSize = new Reader(bytes).int32();
  */
 export class Reader {
   readonly buffer: Buffer;
   position: number;
   /** Exclusive. */
   readonly end: number;
-  /** Array elements and tagged fields that may follow. Beyond them it throws `TooManyElements`. */
+  /** @internal Array elements and tagged fields that may follow. Beyond them it throws `TooManyElements`. */
   elementsLeft = MAX_ELEMENTS;
-  /** Describes the first value that exceeded a limit of `request-limits.ts`. */
+  /** @internal Describes the first value that exceeded a limit of `request-limits.ts`. */
   violation: string | undefined;
   readonly #names: NameCache | undefined;
   #idCount = 0;
   #largeIds: Set<number> | undefined;
 
-  /** @param names cache for strings and uuids */
+  constructor(buffer: Buffer, position?: number, end?: number);
+  /** @internal `names` is a cache for strings and uuids. */
+  constructor(buffer: Buffer, position: number | undefined, end: number | undefined, names: NameCache | undefined);
   constructor(buffer: Buffer, position = 0, end = buffer.length, names?: NameCache) {
     this.buffer = buffer;
     this.position = position;
@@ -169,7 +172,7 @@ export class Reader {
     return this.#names?.utf8(this.buffer, at, at + size) ?? this.buffer.toString('utf8', at, at + size);
   }
 
-  /** Returns the name, and records a violation if it is too long. */
+  /** @internal Returns the name, and records a violation if it is too long. */
   checkName(name: string, maxLength: number, field: string): string {
     if (name.length > maxLength) {
       this.violation ??= `${field} has ${name.length} characters, which exceeds the limit of ${maxLength}`;
@@ -177,7 +180,7 @@ export class Reader {
     return name;
   }
 
-  /** Returns the ID, and records a violation if the message has too many large ones. Counting up from 0 is allowed. */
+  /** @internal Returns the ID, and records a violation if the message has too many large ones. Counting up from 0 is allowed. */
   checkId<Id extends number | bigint>(id: Id, field: string): Id {
     const bound = SMALL_IDS + this.#idCount++;
     if ((id < bound && id > -SMALL_IDS) || this.violation !== undefined) return id;

@@ -17,6 +17,10 @@ const TWO_63 = 2 ** 63;
 /**
  * Writes Kafka's primitive types. The result is a list of parts. Large byte arrays are not copied, so fetched records
  * travel from log to socket as they are.
+ * @example
+ * const writer = new Writer();
+ * writer.int32(42);
+ * const bytes = writer.toBuffer();
  */
 export class Writer {
   #chunk: Buffer;
@@ -24,7 +28,7 @@ export class Writer {
   #position = 0;
   #finished: MessagePart[] = [];
   #finishedBytes = 0;
-  /** Array elements that may follow. Beyond them it throws `TooManyElements`. */
+  /** @internal Array elements that may follow. Beyond them it throws `TooManyElements`. */
   elementsLeft = UNLIMITED;
 
   constructor(initialBytes = 256) {
@@ -196,7 +200,7 @@ export class Writer {
     this.#chunk.write(value, at, size, 'utf8');
   }
 
-  /** A message for people. It may quote an id that is itself as long as a string can be, so it is cut to fit. */
+  /** @internal A message for people. It may quote an id that is itself as long as a string can be, so it is cut to fit. */
   text(value: string, compact: boolean): void {
     // A UTF-16 code unit takes at most 3 bytes.
     this.string(Buffer.byteLength(value) > 0x7fff ? `${value.slice(0, 10_000)}...` : value, compact);
@@ -258,7 +262,7 @@ export class Writer {
     }
   }
 
-  /** Writes `value` into a buffer of its own. Tagged fields need this, because their size comes first. */
+  /** @internal Writes `value` into a buffer of its own. Tagged fields need this, because their size comes first. */
   detached<T>(write: (writer: Writer, value: T) => void, value: T): Buffer {
     const writer = new Writer(64);
     write(writer, value);

@@ -38,7 +38,8 @@ async function bundleTypes(entries, dir) {
 }
 
 function emit(sources, outDir) {
-  const compilerOptions = { noEmit: false, declaration: true, emitDeclarationOnly: true, rootDir: root, outDir };
+  const declarations = { declaration: true, emitDeclarationOnly: true, stripInternal: true };
+  const compilerOptions = { ...declarations, noEmit: false, rootDir: root, outDir };
   const files = sources.map((source) => join(root, source));
   const config = join(outDir, 'tsconfig.json');
   writeFileSync(config, JSON.stringify({ extends: join(root, 'tsconfig.json'), compilerOptions, files, include: [] }));

@@ -25,6 +25,10 @@ const FIRST_BACKOFF_MS = 50;
 export const TROUBLE_AFTER_MS = 3_000;
 
 export type ClusterMetadata = Decoded<typeof metadataResponse>;
+/**
+ * A topic with its partitions, as in a Metadata response.
+ * @example const { partitions }: TopicMetadata = await broker.getTopicMetadata('orders');
+ */
 export type TopicMetadata = ClusterMetadata['topics'][number];
 
 export type CoordinatorKind = 'group' | 'transaction';

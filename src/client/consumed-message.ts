@@ -1,6 +1,9 @@
 import { type ConsumedMessage as FetchedMessage, headersByKey } from './messages.ts';
 
-/** A message that was read, with headers as in kafkajs and `produce`. */
+/**
+ * A message that was read, with headers as in kafkajs and `produce`.
+ * @example const messages: ConsumedMessage[] = await broker.records('orders');
+ */
 export interface ConsumedMessage extends Omit<FetchedMessage, 'headers'> {
   /** Repeated keys have a list of values. */
   readonly headers: { readonly [key: string]: Buffer | null | readonly (Buffer | null)[] | undefined };

@@ -18,7 +18,10 @@ export type HeadersOf<V> =
 
 export type MessageHeaders = HeadersOf<MessageBytes | null | undefined>;
 
-/** A message to produce. Strings are encoded as UTF-8. */
+/**
+ * A message to produce. Strings are encoded as UTF-8.
+ * @example const message: Message = { key: 'ada', value: 'tea', headers: { source: 'shop' } };
+ */
 export interface Message {
   /** Determines the partition unless `partition` is set. */
   readonly key?: MessageBytes | null | undefined;

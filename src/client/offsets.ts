@@ -17,7 +17,10 @@ export const LATEST = -1;
 /** The first record that is not only in remote storage. */
 export const EARLIEST_LOCAL = -4;
 
-/** Whether to read messages of open and aborted transactions. */
+/**
+ * Whether to read messages of open and aborted transactions.
+ * @example const isolation: Isolation = 'read_committed';
+ */
 export type Isolation = 'read_uncommitted' | 'read_committed';
 
 export function partitionName({ topic, partition }: TopicPartition): string {

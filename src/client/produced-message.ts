@@ -5,6 +5,10 @@ import { isList, type Message } from './messages.ts';
 /** The last two occur in messages that were read and can be produced again. */
 const MESSAGE_FIELDS = ['key', 'value', 'headers', 'partition', 'timestamp', 'topic', 'offset'];
 
+/**
+ * Where and when a message was written.
+ * @example const { offset }: ProducedMessage = await broker.produce('orders', { value: 'tea' });
+ */
 export interface ProducedMessage {
   readonly partition: number;
   readonly offset: number;

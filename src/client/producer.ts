@@ -22,6 +22,10 @@ const PRODUCE = [produceRequest, produceResponse] as const;
 const PRODUCE_VERSION = 12;
 const DEFAULT_TIMEOUT_MS = 30_000;
 
+/**
+ * Options of `produce`.
+ * @example await broker.produce('orders', { value: 'tea' }, { acks: 1, compression: 'gzip' });
+ */
 export interface ProduceOptions {
   /** Default: −1, which means all in-sync replicas. */
   readonly acks?: 1 | -1;

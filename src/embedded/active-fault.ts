@@ -1,5 +1,12 @@
 import type { Fault } from './fault.ts';
 
+/**
+ * The handle that `faults.inject` returns.
+ * @example
+ * const fault = broker.faults.inject({ api: 'Produce', barrier: true });
+ * await fault.whenFired();
+ * fault.remove();
+ */
 export interface InjectedFault {
   /** How many requests it has affected. */
   readonly fired: number;
@@ -10,6 +17,14 @@ export interface InjectedFault {
    * called repeatedly.
    */
   remove(): void;
+}
+
+/** Injects faults into a broker or cluster. */
+export interface FaultInjector {
+  /** Starts a fault. Throws a `TypeError` for an invalid one. */
+  inject(fault: Fault): InjectedFault;
+  /** Removes all faults. */
+  clear(): void;
 }
 
 /** A request that a fault holds back. */

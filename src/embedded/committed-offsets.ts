@@ -1,7 +1,10 @@
 import { committedOffsets as offsetsByPartition } from '../client/groups/committed-offsets.ts';
 import type { EmbeddedLink } from './link.ts';
 
-/** The next offset of a group in a partition. */
+/**
+ * The next offset of a group in a partition.
+ * @example const offsets: CommittedOffset[] = await broker.committedOffsets('billing');
+ */
 export interface CommittedOffset {
   readonly topic: string;
   readonly partition: number;

@@ -3,6 +3,7 @@ import type { LocalClient } from '../client/local/local-client.ts';
 import type { NewTopic } from '../client/topics.ts';
 import { hostAndPort, urlOf } from '../common/net/address.ts';
 import type { Clock } from '../common/platform/clock.ts';
+import type { FaultInjector } from './active-fault.ts';
 import type { EarlierTopics } from './earlier-topics.ts';
 import { EmbeddedClient } from './embedded-client.ts';
 import type { Faults } from './faults.ts';
@@ -10,7 +11,10 @@ import { addressesOf, type BrokerFailedError, type LaunchedBroker, type Settings
 import { Lifetime } from './lifetime.ts';
 import { createMissingTopics } from './start-topics.ts';
 
-/** Controls the broker's time in tests. */
+/**
+ * Controls the broker's time in tests.
+ * @example await broker.clock.advance(60_000);
+ */
 export interface TestClock {
   /** Milliseconds since the epoch in the broker's time. */
   now(): number;
@@ -35,12 +39,17 @@ export interface EmbeddedParts {
 
 /**
  * A broker in this process, with its own client. Created by `startBroker`, and stopped with `close` or `await using`.
+ * @example
+ * await broker.produce('orders', { value: 'tea' });
+ * const [order] = await broker.records('orders');
  */
 export class EmbeddedBroker extends EmbeddedClient implements AsyncDisposable {
   readonly clock: TestClock;
+  /** @internal */
   protected readonly brokerClock: Clock;
+  /** @internal */
   protected readonly wallClock: Clock;
-  readonly faults: Pick<Faults, 'inject' | 'clear'>;
+  readonly faults: FaultInjector;
   readonly #relaunch: EmbeddedParts['relaunch'];
   #launched: LaunchedBroker;
   readonly #topics: readonly NewTopic[];
@@ -51,6 +60,7 @@ export class EmbeddedBroker extends EmbeddedClient implements AsyncDisposable {
   readonly [Symbol.asyncDispose] = (): Promise<void> => this.close();
   readonly #lifetime = new Lifetime('broker');
 
+  /** @internal */
   constructor({ launched, relaunch, topics, clock, faults, earlierTopics, wallClock, cleanUp }: EmbeddedParts) {
     // Other brokers of the cluster can be embedded as well.
     super(`samsa-embedded-${launched.broker.settings.text('node.id')}`, launched.broker.settings);
@@ -70,15 +80,18 @@ export class EmbeddedBroker extends EmbeddedClient implements AsyncDisposable {
     return this.#launched.broker;
   }
 
+  /** @internal */
   protected openLink(): LocalClient {
     this.#lifetime.expectOpen();
     return this.#launched.client;
   }
 
+  /** @internal */
   protected openClient(clientId: string): LocalClient {
     return this.#broker.localClient({ clientId });
   }
 
+  /** @internal */
   protected onChange(callback: () => void): () => void {
     return this.#broker.onChange(callback);
   }

@@ -1,7 +1,6 @@
 import type { Cluster, TopicMetadata } from '../client/cluster.ts';
 import { type ConsumedMessage, toConsumed } from '../client/consumed-message.ts';
 import { throwIfFailed } from '../client/errors.ts';
-import type { LocalClient } from '../client/local/local-client.ts';
 import type { Message } from '../client/messages.ts';
 import type { Isolation } from '../client/offsets.ts';
 import { type ProducedMessage, produceMessages } from '../client/produced-message.ts';
@@ -13,7 +12,7 @@ import { refuseUnknown } from '../common/collections/refuse-unknown.ts';
 import { SCHEMAS_TOPIC, SystemTopics } from '../common/config/system-topics.ts';
 import type { Clock } from '../common/platform/clock.ts';
 import { type CommittedOffset, committedOffsets } from './committed-offsets.ts';
-import type { EmbeddedLink } from './link.ts';
+import type { EmbeddedLink, RequestClient } from './link.ts';
 import { checkTopicOptions, type TopicOptions } from './start-topics.ts';
 import { type MessageStream, messageStream, type StartOffset, type StreamOptions, startOffset } from './stream.ts';
 import { EmbeddedTransaction, type Transaction } from './transaction.ts';
@@ -27,6 +26,10 @@ const STREAM_OPTIONS = ['partition', 'offset', 'isolation', 'signal'];
 const PRODUCE_OPTIONS = ['acks', 'timeoutMs', 'compression', 'allowAutoTopicCreation'];
 const WAIT_OPTIONS = ['timeout', 'interval'];
 
+/**
+ * Options of `consume`.
+ * @example await broker.consume('orders', { partition: 1, offset: 10, maxMessages: 5 });
+ */
 export interface ConsumeOptions {
   /** Default: 0. */
   readonly partition?: number;
@@ -40,10 +43,16 @@ export interface ConsumeOptions {
   readonly isolation?: Isolation;
 }
 
-/** Faults can select a queue's requests by its `clientId`. */
+/**
+ * Faults can select a queue's requests by its `clientId`.
+ * @example broker.queue('emails', { attempts: 3, clientId: 'mailer' });
+ */
 export type EmbeddedQueueOptions = QueueOptions & Pick<ConnectionOptions, 'clientId'>;
 
-/** The same options as vitest's `vi.waitFor`. */
+/**
+ * The same options as vitest's `vi.waitFor`.
+ * @example await broker.waitForRecords('orders', 3, { timeout: 10_000 });
+ */
 export interface WaitOptions {
   /** In milliseconds. Default: 4,000. */
   readonly timeout?: number;
@@ -60,6 +69,7 @@ export abstract class EmbeddedClient {
   #gone = new AbortController();
   readonly #queues = new Set<Pick<Queue, 'close'>>();
 
+  /** @internal */
   constructor(transactionalId: string, settings: { text(key: string): string | null | undefined }) {
     const schemasTopic = settings.text('schema.registry.topic') ?? SCHEMAS_TOPIC;
     this.#systemTopics = new SystemTopics(schemasTopic, 'Use reset() to start afresh');
@@ -67,18 +77,18 @@ export abstract class EmbeddedClient {
     this.#transactions = new Transactions(transactionalId);
   }
 
-  /** Throws if the broker or cluster is closed. */
+  /** @internal Throws if the broker or cluster is closed. */
   protected abstract openLink(): EmbeddedLink;
-  /** A further client, to which faults apply. It uses the time of the brokers. */
+  /** @internal A further client, to which faults apply. It uses the time of the brokers. */
   protected abstract openClient(clientId: string): { readonly cluster: Cluster; close(): unknown };
-  /** The time of the brokers. */
+  /** @internal The time of the brokers. */
   protected abstract readonly brokerClock: Clock;
-  /** Real time, for code that waits for the brokers. */
+  /** @internal Real time, for code that waits for the brokers. */
   protected abstract readonly wallClock: Clock;
-  /** Calls back whenever something has changed in a broker. Returns a function that stops this. */
+  /** @internal Calls back whenever something has changed in a broker. Returns a function that stops this. */
   protected abstract onChange(callback: () => void): () => void;
 
-  /** Ends all streams and queues, and forgets transactions, because the content disappears. */
+  /** @internal Ends all streams and queues, and forgets transactions, because the content disappears. */
   protected forgetContent(): void {
     for (const queue of [...this.#queues]) void queue.close({ force: true });
     this.#gone.abort();
@@ -87,13 +97,13 @@ export abstract class EmbeddedClient {
   }
 
   /** Sends any Kafka request without a socket. */
-  get client(): Pick<LocalClient, 'request' | 'metadata' | 'produce'> {
+  get client(): RequestClient {
     return this.openLink();
   }
 
   /**
    * Writes one or several messages and resolves when they are written. Rejects with a `KafkaError` if any was refused;
-   * earlier ones may be written. See `LocalClient.produce` for the result of each message.
+   * earlier ones may be written. See `client.produce` for the result of each message.
    */
   produce(topic: string, message: Message, options?: ProduceOptions): Promise<ProducedMessage>;
   produce(topic: string, messages: readonly Message[], options?: ProduceOptions): Promise<ProducedMessage[]>;

@@ -9,7 +9,10 @@ const SWITCHES = [...SWITCH_EFFECTS, 'after'];
 const EFFECTS = ['error', 'delayMs', ...SWITCH_EFFECTS, 'refuseWrites'];
 const KEYS = ['api', 'clientId', 'topic', 'count', 'after', ...EFFECTS];
 
-/** Selects requests. All given properties must match. */
+/**
+ * Selects requests. All given properties must match.
+ * @example const target: FaultTarget = { api: 'Produce', topic: 'orders', count: 2 };
+ */
 export interface FaultTarget {
   /** Kafka's name: `Produce`, `Fetch`, `JoinGroup` … */
   readonly api?: string;
@@ -25,6 +28,10 @@ export interface FaultTarget {
   readonly after?: true;
 }
 
+/**
+ * What happens to the requests that a fault affects.
+ * @example const effect: FaultEffect = { delayMs: 500 };
+ */
 export type FaultEffect =
   /** Answers with this Kafka error, in every error field of the response. */
   | { readonly error: ErrorName }
@@ -46,6 +53,10 @@ export interface RefusedWrites {
   readonly refuseWrites: (typeof DISK_ERRORS)[number];
 }
 
+/**
+ * A failure to inject: which requests it affects, and what happens to them.
+ * @example broker.faults.inject({ api: 'Produce', error: 'NOT_LEADER_OR_FOLLOWER', count: 1 });
+ */
 export type Fault = FaultTarget & FaultEffect;
 
 /** Kafka's name of an API. */

@@ -55,7 +55,10 @@ export interface LaunchedBroker {
   stop(): Promise<void>;
 }
 
-/** The broker can no longer work. `cause` is the reason. */
+/**
+ * The broker can no longer work. `cause` is the reason.
+ * @example broker.failed.then((error: BrokerFailedError) => console.error(error.cause));
+ */
 export class BrokerFailedError extends Error {
   override readonly name = 'BrokerFailedError';
   readonly code = 'BROKER_FAILED';

@@ -1,4 +1,10 @@
+import type { Decoded, Encodable, Message as Schema } from '../../protocol/schema/table.ts';
+import type { ClusterMetadata } from '../client/cluster.ts';
+import type { ProduceOutcome } from '../client/delivery.ts';
 import type { LocalClient } from '../client/local/local-client.ts';
+import type { LocalApi } from '../client/local/local-requests.ts';
+import type { Message } from '../client/messages.ts';
+import type { ProduceOptions } from '../client/producer.ts';
 
 /** The client through which the functions of an embedded broker or cluster work. */
 export type EmbeddedLink = Pick<
@@ -13,3 +19,21 @@ export type EmbeddedLink = Pick<
   | 'createTopics'
   | 'deleteTopics'
 >;
+
+/** Sends Kafka requests without a socket. */
+export interface RequestClient {
+  /** Sends any request, given by an entry of `apis` in `samsa/protocol`. Omitted fields get their defaults. */
+  request<Req extends Schema, Res extends Schema>(
+    api: LocalApi<Req, Res>,
+    version: number,
+    body: Encodable<Req>,
+    signal?: AbortSignal,
+  ): Promise<Decoded<Res>>;
+  /** The brokers and the given topics; null means all topics. Errors of topics are in the result. */
+  metadata(
+    topics: readonly string[] | null,
+    options?: Pick<ProduceOptions, 'allowAutoTopicCreation'>,
+  ): Promise<ClusterMetadata>;
+  /** Returns a result for each message. Rejects if the whole topic cannot be written. */
+  produce(topic: string, messages: readonly Message[], options?: ProduceOptions): Promise<ProduceOutcome[]>;
+}

@@ -16,6 +16,10 @@ import { Faults } from './faults.ts';
 import { type LaunchedBroker, launch, type Settings, schemaRegistrySettings } from './launch.ts';
 import { newTopics, type StartTopics } from './start-topics.ts';
 
+/**
+ * Options of `startBroker`.
+ * @example await startBroker({ storage: 'temporary', configs: { 'num.partitions': 3 } });
+ */
 export interface StartBrokerOptions {
   /**
    * Where to store data: in memory (default) or in a temporary directory, both removed with the broker, or in a
@@ -55,6 +59,9 @@ const MEMORY_CONFIGS = {
 /**
  * Starts a broker in this process, in memory by default. Resolves when it is ready for clients. Rejects with a
  * `ConfigError` for invalid configs.
+ * @example
+ * await using broker = await startBroker({ topics: { orders: 3 } });
+ * console.log(broker.bootstrapServers);
  */
 export async function startBroker(options: StartBrokerOptions = {}): Promise<EmbeddedBroker> {
   provideAsyncDispose();

@@ -5,9 +5,16 @@ import type { EmbeddedLink } from './link.ts';
 /** How long a single fetch waits before the stream sends the next one. */
 const WAIT_MS = 5_000;
 
-/** An offset, or the current start or end of a partition. */
+/**
+ * An offset, or the current start or end of a partition.
+ * @example const offset: StartOffset = 'latest';
+ */
 export type StartOffset = number | 'earliest' | 'latest';
 
+/**
+ * Options of `stream`.
+ * @example broker.stream('orders', { offset: 'latest', signal: AbortSignal.timeout(1_000) });
+ */
 export interface StreamOptions {
   /** Default: all partitions. */
   readonly partition?: number;
@@ -19,6 +26,10 @@ export interface StreamOptions {
   readonly signal?: AbortSignal;
 }
 
+/**
+ * A topic's messages as they arrive.
+ * @example for await (const message of broker.stream('orders')) console.log(message.offset);
+ */
 export interface MessageStream extends AsyncIterableIterator<ConsumedMessage> {
   /** Ends the stream, even while it waits. */
   return(): Promise<IteratorResult<ConsumedMessage>>;

@@ -8,7 +8,10 @@ import type { CommittedOffset } from './committed-offsets.ts';
 const OFFSET_FIELDS = ['topic', 'partition', 'offset'];
 const MEMBER_FIELDS = ['memberId', 'generationId', 'groupInstanceId'];
 
-/** The calls inside `broker.transaction`. */
+/**
+ * The calls inside `broker.transaction`.
+ * @example await broker.transaction((tx) => tx.send('invoices', { value: '3 EUR' }));
+ */
 export interface Transaction {
   /** As `broker.produce`. Other consumers see the messages when the transaction is committed. */
   send(topic: string, message: Message): Promise<ProducedMessage>;

@@ -15,6 +15,10 @@ import { replaceOldListenerKeys } from './sources/old-listener-keys.ts';
 import { parsePropertiesFile } from './sources/properties-file.ts';
 import { requireKnownKey, warningsAbout } from './warnings.ts';
 
+/**
+ * Where `loadBrokerConfig` reads keys from.
+ * @example const sources: ConfigSources = { files: ['server.properties'], env: process.env };
+ */
 export interface ConfigSources {
   /** `key=value`, for keys that no other source sets. */
   readonly defaults?: readonly string[];

@@ -12,6 +12,10 @@ import {
 
 export const DEFAULT_CLIENT_ID = 'samsa-queue';
 
+/**
+ * Certificates for TLS connections.
+ * @example queue('emails', { ssl: { ca: process.env.KAFKA_CA_PEM } });
+ */
 export interface TlsOptions {
   /** The trusted certificates in PEM. Default: those of Node. */
   readonly ca?: string | Uint8Array | readonly (string | Uint8Array)[] | undefined;
@@ -23,6 +27,10 @@ export interface TlsOptions {
   readonly verifyHostName?: boolean | undefined;
 }
 
+/**
+ * Credentials for SASL authentication.
+ * @example queue('emails', { sasl: { mechanism: 'scram-sha-256', username: 'ada', password: 'secret' } });
+ */
 export type SaslOptions =
   | {
       readonly mechanism: 'plain' | 'scram-sha-256' | 'scram-sha-512';
@@ -35,6 +43,10 @@ export type SaslOptions =
       readonly token: string | (() => string | Promise<string>);
     };
 
+/**
+ * How a queue connects to its cluster.
+ * @example queue('emails', { brokers: ['one.example:9093', 'two.example:9093'], ssl: true });
+ */
 export interface ConnectionOptions {
   /** `host:port` of some brokers, as a list or separated by commas. Default: `localhost:9092`. */
   readonly brokers?: string | readonly string[] | undefined;

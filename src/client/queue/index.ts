@@ -23,7 +23,7 @@ export type { CloseOptions, Handler, Worker, WorkerEvents, WorkerOptions } from 
  * @param name the id of the share group, and the default for the topic
  * @example
  * const worker = queue('emails', { brokers: ['localhost:9092'], topics: ['orders'] })
- *   .process(async (message) => send(message.json()), { concurrency: 10 });
+ *   .process(async (message) => console.log(message.json()), { concurrency: 10 });
  */
 export function queue<T = unknown>(name: string, options: QueueOptions & ConnectionOptions = {}): Queue<T> {
   const cluster = new Cluster(configOf(options), { clock: new SystemClock(), random: systemRandom });

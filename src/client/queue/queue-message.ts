@@ -3,7 +3,10 @@ import { type ConsumedMessage, toConsumed } from '../consumed-message.ts';
 import type { Delivery } from '../share/lock.ts';
 import { Reject } from './reject.ts';
 
-/** A message in the hands of a handler. `T` is the type of its value as JSON. */
+/**
+ * A message in the hands of a handler. `T` is the type of its value as JSON.
+ * @example emails.process((message) => console.log(message.json().to, message.deliveryCount));
+ */
 export interface QueueMessage<T = unknown> extends ConsumedMessage {
   /** 1 for the first delivery, 2 for the second … */
   readonly deliveryCount: number;

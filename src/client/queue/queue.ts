@@ -7,17 +7,28 @@ import { explained } from './explain.ts';
 import { Sender } from './sender.ts';
 import { type CloseOptions, type Handler, Worker, type WorkerOptions } from './worker.ts';
 
+/**
+ * The topics and settings of a queue.
+ * @example queue('emails', { topics: ['orders', 'refunds'], startAt: 'latest' });
+ */
 export interface QueueOptions extends QueueSettings {
   /** The topics whose messages are the queue's work. Default: the topic with the queue's name. */
   readonly topics?: readonly string[] | undefined;
 }
 
+/**
+ * Options of `Queue.send`.
+ * @example await emails.send({ value: 'tea' }, { topic: 'orders' });
+ */
 export interface SendOptions {
   /** Needed if the queue has several topics. */
   readonly topic?: string | undefined;
 }
 
-/** `key` and `headers` as for `send`. */
+/**
+ * `key` and `headers` as for `send`.
+ * @example await emails.add({ to: 'ada@example.com' }, { key: 'ada' });
+ */
 export type AddOptions = SendOptions & Pick<Message, 'key' | 'headers'>;
 
 export interface QueueParts {
@@ -31,6 +42,7 @@ export interface QueueParts {
 /**
  * A share group and its topics. It connects when it is first used. `T` is the type of the values for `add` and
  * `message.json()`.
+ * @example await emails.add({ to: 'ada@example.com' });
  */
 export class Queue<T = unknown> implements AsyncDisposable {
   /** The id of the share group. */
@@ -45,7 +57,7 @@ export class Queue<T = unknown> implements AsyncDisposable {
   /** A field, because the symbol may not exist yet when the class is defined. */
   readonly [Symbol.asyncDispose] = (): Promise<void> => this.close();
 
-  /** Use `queue()` or `broker.queue()`. Throws a `TypeError` for invalid options. */
+  /** @internal Use `queue()` or `broker.queue()`. Throws a `TypeError` for invalid options. */
   constructor(name: string, options: QueueOptions, parts: QueueParts) {
     if (typeof name !== 'string' || name.trim() === '') throw new TypeError("a queue needs a name: queue('emails')");
     refuseUnknown('a queue', options, ['topics', ...Object.keys(CONFIG_OF), ...parts.ownOptions]);

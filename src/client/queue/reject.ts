@@ -4,6 +4,10 @@ const BRAND = Symbol.for('samsa.queue.Reject');
 /**
  * Throw it in a handler if the message can never succeed. It is not delivered again, and goes to the queue's dead-letter topic if
  * there is one.
+ * @example
+ * emails.process((message) => {
+ *   if (!message.json().to.includes('@')) throw new Reject('invalid address');
+ * });
  */
 export class Reject extends Error {
   override readonly name: string = 'Reject';

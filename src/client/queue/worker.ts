@@ -15,9 +15,16 @@ const RENEWALS_A_LOCK = 3;
 const REPEAT_MS = 60_000;
 const MAX_CONCURRENCY = 10_000;
 
-/** Returning accepts the message. Throwing releases it for another attempt, and throwing `Reject` gives it up. */
+/**
+ * Returning accepts the message. Throwing releases it for another attempt, and throwing `Reject` gives it up.
+ * @example const handler: Handler<{ to: string }> = (message) => console.log(message.json().to);
+ */
 export type Handler<T = unknown> = (message: QueueMessage<T>) => unknown;
 
+/**
+ * Options of `Queue.process`.
+ * @example emails.process(() => {}, { concurrency: 10, timeoutMs: 30_000 });
+ */
 export interface WorkerOptions {
   /** How many messages are handled at the same time. The worker locks no more than that. Default: 1. */
   readonly concurrency?: number | undefined;
@@ -28,11 +35,19 @@ export interface WorkerOptions {
   readonly timeoutMs?: number | undefined;
 }
 
+/**
+ * Options of `Queue.close` and `Worker.close`.
+ * @example await emails.close({ force: true });
+ */
 export interface CloseOptions {
   /** Does not wait for running handlers. Their signals are aborted, and their messages go to other workers. */
   readonly force?: boolean | undefined;
 }
 
+/**
+ * The events of a `Worker`, with their arguments.
+ * @example emails.process(() => {}).on('failed', (message, error) => console.error(message.offset, error));
+ */
 export interface WorkerEvents<T = unknown> {
   /** The handler has returned, and the broker has stored that. The message is never delivered again. */
   completed: [message: QueueMessage<T>, result: unknown];
@@ -53,7 +68,12 @@ export interface WorkerParts {
   readonly consumer: Omit<ShareConsumerOptions, 'onTrouble'>;
 }
 
-/** Runs a handler for the messages of a queue. Created by `Queue.process`. */
+/**
+ * Runs a handler for the messages of a queue. Created by `Queue.process`.
+ * @example
+ * const worker = emails.process((message) => console.log(message.text()));
+ * await worker.close();
+ */
 export class Worker<T = unknown> extends EventEmitter<WorkerEvents<T>> implements AsyncDisposable {
   readonly #cluster: Cluster;
   readonly #name: string;
@@ -75,6 +95,7 @@ export class Worker<T = unknown> extends EventEmitter<WorkerEvents<T>> implement
   /** A field, because the symbol may not exist yet when the class is defined. */
   readonly [Symbol.asyncDispose] = (): Promise<void> => this.close();
 
+  /** @internal */
   constructor({ cluster, consumer }: WorkerParts, handler: Handler<T>, options: WorkerOptions) {
     super();
     refuseUnknown('process', options, ['concurrency', 'timeoutMs']);

@@ -18,6 +18,10 @@ const DEAD_LETTER_PREFIX = 'errors.deadletterqueue.topic.name.prefix';
 const CHECKS = 50;
 const CHECK_INTERVAL_MS = 20;
 
+/**
+ * How a queue delivers and retries messages.
+ * @example queue('emails', { attempts: 3, deadLetterTopic: 'dlq.emails' });
+ */
 export interface QueueSettings {
   /**
    * Where the queue begins in a partition that it has never read (`share.auto.offset.reset`). A queue that a worker creates

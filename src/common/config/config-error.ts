@@ -1,6 +1,7 @@
 /**
  * An invalid configuration, with which the broker does not start. The message names the key, the value and what is
  * allowed.
+ * @example await startBroker({ configs: { 'num.partitions': 0 } }).catch((error) => error instanceof ConfigError);
  */
 export class ConfigError extends Error {
   override readonly name: string = 'ConfigError';

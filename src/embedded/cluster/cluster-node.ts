@@ -1,10 +1,9 @@
 import { resolve } from 'node:path';
-import type { Decoded, Encodable, Message } from '../../../protocol/schema/table.ts';
 import type { Broker } from '../../broker/node/broker.ts';
 import type { Intercepted, Interceptor } from '../../broker/node/requests/dispatcher.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import type { BrokerLink } from '../../client/connection-pool.ts';
-import { type LocalApi, schemasOf } from '../../client/local/local-requests.ts';
+import { schemasOf } from '../../client/local/local-requests.ts';
 import { hostAndPort, urlOf } from '../../common/net/address.ts';
 import { ConnectionError } from '../../common/net/client-socket.ts';
 import type { Clock } from '../../common/platform/clock.ts';
@@ -13,9 +12,11 @@ import { systemRandom } from '../../common/platform/random.ts';
 import { SimulatedMachine } from '../../common/platform/simulation/simulated-machine.ts';
 import { DefaultSandbox } from '../../common/platform/workers/default-sandbox.ts';
 import { InlineExecutor } from '../../common/platform/workers/executor.ts';
+import type { FaultInjector } from '../active-fault.ts';
 import type { EarlierTopics } from '../earlier-topics.ts';
 import { Faults } from '../faults.ts';
 import { addressesOf, type LaunchedBroker, launch, type Settings } from '../launch.ts';
+import type { RequestClient } from '../link.ts';
 import type { BrokerNetwork, ClusterNetwork } from './cluster-network.ts';
 
 const CONTROLLER = 'CONTROLLER';
@@ -49,7 +50,10 @@ export interface ClusterParts {
   readonly changed: () => void;
 }
 
-/** A broker of an embedded cluster. */
+/**
+ * A broker of an embedded cluster.
+ * @example const { nodeId, address }: ClusterBroker = await cluster.leaderOf('orders');
+ */
 export interface ClusterBroker {
   /** `node.id`: 1, 2, 3 … */
   readonly nodeId: number;
@@ -62,16 +66,9 @@ export interface ClusterBroker {
   /** `http://host:port` for clients of Confluent's Schema Registry. Throws if there is none. */
   readonly schemaRegistryUrl: string;
   /** Faults of this broker only. */
-  readonly faults: Pick<Faults, 'inject' | 'clear'>;
-  /** Sends any Kafka request to this broker without a socket. See `LocalClient.request`. */
-  readonly client: {
-    request<Req extends Message, Res extends Message>(
-      api: LocalApi<Req, Res>,
-      version: number,
-      body: Encodable<Req>,
-      signal?: AbortSignal,
-    ): Promise<Decoded<Res>>;
-  };
+  readonly faults: FaultInjector;
+  /** Sends any Kafka request to this broker without a socket. */
+  readonly client: Pick<RequestClient, 'request'>;
 }
 
 /** Lets each of them hold the request back. */

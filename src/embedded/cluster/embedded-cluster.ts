@@ -22,6 +22,10 @@ const RETRY_MS = 50;
 /** A busy machine may need as long for the start. */
 const START_TIMEOUT_MS = 30_000;
 
+/**
+ * Options of `cluster.isolate`.
+ * @example cluster.isolate(1, { fromClients: true });
+ */
 export interface IsolateOptions {
   /** Whether clients cannot reach the broker either. Default: false. */
   readonly fromClients?: boolean;
@@ -41,12 +45,15 @@ export interface EmbeddedClusterParts extends ClusterParts {
 /**
  * A cluster in this process, with its own client. Created by `startCluster`, and stopped with `close` or `await using`.
  * Brokers are named by their id, or by the object from `brokers` or `leaderOf`.
+ * @example await cluster.kill(await cluster.leaderOf('orders'));
  */
 export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
   readonly brokers: readonly ClusterBroker[];
   /** Faults of all brokers together. With `count: 1`, one request to any of them is affected. */
   readonly faults: ClusterBroker['faults'];
+  /** @internal */
   protected readonly brokerClock: Clock;
+  /** @internal */
   protected readonly wallClock: Clock;
   readonly #parts: EmbeddedClusterParts;
   readonly #link: ClusterLink;
@@ -56,7 +63,7 @@ export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
   readonly [Symbol.asyncDispose] = (): Promise<void> => this.close();
   readonly #lifetime = new Lifetime('cluster');
 
-  /** Resolves when the brokers know each other and the topics exist. */
+  /** @internal Resolves when the brokers know each other and the topics exist. */
   static async of(parts: EmbeddedClusterParts): Promise<EmbeddedCluster> {
     const cluster = new EmbeddedCluster(parts);
     await cluster.#complete();
@@ -93,18 +100,20 @@ export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
     return this.addresses.join(',');
   }
 
+  /** @internal */
   protected openLink(): EmbeddedLink {
     this.#lifetime.expectOpen();
     return this.#link;
   }
 
-  /** It uses the ports for clients, so kills and isolations affect it as any other. */
+  /** @internal It uses the ports for clients, so kills and isolations affect it as any other. */
   protected openClient(clientId: string): { readonly cluster: Cluster; close(): void } {
     const { config, ports } = this.#link.cluster;
     const cluster = new Cluster({ ...config, clientId }, ports);
     return { cluster, close: () => cluster.close() };
   }
 
+  /** @internal */
   protected onChange(callback: () => void): () => void {
     const { watchers } = this.#parts;
     watchers.add(callback);

@@ -15,6 +15,10 @@ import { ClusterNetwork } from './cluster-network.ts';
 import { ClusterNode, type ClusterParts, OWN_CLIENT_ID } from './cluster-node.ts';
 import { EmbeddedCluster } from './embedded-cluster.ts';
 
+/**
+ * Options of `startCluster`.
+ * @example await startCluster({ brokers: 5, losesWrites: true });
+ */
 export interface StartClusterOptions {
   /** Default: 3. */
   readonly brokers?: number;

@@ -1,4 +1,7 @@
-/** Logging as a port. The interface is that of pino: fields first, then a message. */
+/**
+ * Logging as a port. The interface is that of pino: fields first, then a message.
+ * @example const logger: Logger = { ...silentLogger, error: (fields, message) => console.error(message, fields) };
+ */
 export interface Logger {
   debug(fields: object, message: string): void;
   info(fields: object, message: string): void;
@@ -8,7 +11,10 @@ export interface Logger {
   child(fields: object): Logger;
 }
 
-/** Writes nothing. For tests and for embedding without logs. */
+/**
+ * Writes nothing. For tests and for embedding without logs.
+ * @example await startBroker({ logger: silentLogger });
+ */
 export const silentLogger: Logger = {
   debug() {},
   info() {},

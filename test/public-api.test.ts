@@ -1,0 +1,124 @@
+/** The declarations that the package publishes (ADR 0081). */
+import { execFile } from 'node:child_process';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { promisify } from 'node:util';
+import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+
+const root = join(import.meta.dirname, '..');
+const MAX_BYTES = 80_000;
+/** The first build of the declarations installs its tools. */
+const BUILD_TIMEOUT_MS = 300_000;
+
+/** Semantic versioning covers every name here. Document a name before you add it. */
+const EXPORTS = {
+  samsa: `Broker BrokerConfig BrokerFailedError BrokerOptions ClusterBroker CommittedOffset ConfigError ConfigSources
+    ConsumeOptions ConsumedMessage EmbeddedBroker EmbeddedCluster EmbeddedQueueOptions Fault FaultEffect FaultTarget
+    HttpServer InjectedFault IsolateOptions Isolation KafkaError Logger Message MessageStream ProduceOptions
+    ProducedMessage Queue QueueMessage Reject ServeHttpOptions StartBrokerOptions StartClusterOptions StartOffset
+    StreamOptions TestClock TopicMetadata Transaction WaitOptions Worker loadBrokerConfig serveHttp silentLogger
+    startBroker startCluster`,
+  'samsa/protocol': `Api BatchOptions BatchView Codec CodecOptions DecodeError Decoded Encodable EncodeError ErrorCode
+    ErrorName Json KafkaError Message NewRecord Reader Record RecordHeader RecordsOptions VersionRange Writer apis
+    batches buildBatch codec decodeWhole encodeWhole errorName fromJson inVersions isRetriable messageNamed records
+    toJson versionRange`,
+  'samsa/queue': `AddOptions CloseOptions ConnectionOptions Handler KafkaError Message ProducedMessage Queue QueueMessage
+    QueueOptions QueueSettings Reject SaslOptions SendOptions TlsOptions Worker WorkerEvents WorkerOptions queue`,
+};
+
+/** The variables that examples may use without declaring them. */
+const EXAMPLE_GLOBALS = `
+  declare const broker: import('samsa').EmbeddedBroker;
+  declare const cluster: import('samsa').EmbeddedCluster;
+  declare const config: import('samsa').BrokerConfig;
+  declare const node: import('samsa').Broker;
+  declare const emails: import('samsa/queue').Queue<{ to: string }>;
+  declare const metadataRequest: import('samsa/protocol').Message;
+  declare const bytes: Buffer;`;
+
+const node = (...args: string[]) => promisify(execFile)(process.execPath, args, { cwd: root });
+const read = (path: string): string => readFileSync(path, 'utf8');
+const fileOf = (entry: string): string => join(root, entry.replace('samsa', 'dist'), 'index.d.ts');
+const resolve = (from: string, path: string): string => join(dirname(from), path.replace(/\.js$/, '.d.ts'));
+
+/** The names in a file's `export { … }` or `import { … }` statements, and where each comes from. */
+function bindings(file: string, keyword: 'export' | 'import'): Map<string, { name: string; from: string | undefined }> {
+  const statements = read(file).matchAll(new RegExp(`^${keyword} (?:type )?\\{ (.*) \\}(?: from '(.*)')?;`, 'gm'));
+  return new Map(
+    [...statements].flatMap(([, list = '', from]) =>
+      list.split(', ').map((binding) => {
+        const [name = '', alias = name] = binding.split(' as ');
+        return [alias, { name, from }] as const;
+      }),
+    ),
+  );
+}
+
+/** The doc comment of an export, without its asterisks; empty if there is none. */
+function docOf(file: string, exported: string): string {
+  const binding = bindings(file, 'export').get(exported)!;
+  const { name, from } = bindings(file, 'import').get(binding.name) ?? binding;
+  if (from !== undefined) return docOf(resolve(file, from), name);
+  const declaration = `(?:declare )?(?:class|const|function|interface|type) ${name.replace('$', '\\$')}[ <(:]`;
+  const [, doc = ''] = new RegExp(`^/\\*\\*((?:(?!\\*/)[^])*)\\*/\\n${declaration}`, 'm').exec(read(file)) ?? [];
+  return doc.replaceAll(/^ \*/gm, '').trim();
+}
+
+/** A declaration file and all that it imports. */
+function withImports(file: string): Set<string> {
+  const imported = Array.from(read(file).matchAll(/^(?:im|ex)port .*'(\..*)';$/gm), ([, path]) => resolve(file, path!));
+  return new Set([file, ...imported.flatMap((each) => [...withImports(each)])]);
+}
+
+beforeAll(() => node('scripts/build.mjs', '--types').then(() => {}), BUILD_TIMEOUT_MS);
+
+test('the package has no other entry points', () => {
+  const files = readdirSync(join(root, 'dist'), { recursive: true, encoding: 'utf8' });
+  const built = files.filter((file) => file.endsWith('index.d.ts')).map((file) => join(root, 'dist', file));
+  expect(built.sort()).toEqual(Object.keys(EXPORTS).map(fileOf));
+});
+
+describe.each(Object.entries(EXPORTS))('%s', (entry, list) => {
+  const names = list.split(/\s+/);
+
+  test('exports exactly the documented API', () => {
+    expect([...bindings(fileOf(entry), 'export').keys()].sort()).toEqual(names);
+  });
+
+  test('has less than 80 KB of declarations, including shared files', () => {
+    expect(Buffer.byteLength([...withImports(fileOf(entry))].map(read).join(''))).toBeLessThan(MAX_BYTES);
+  });
+
+  test('declares no internal classes', () => {
+    const text = [...withImports(fileOf(entry))].map(read).join('');
+    const classes = Array.from(text.matchAll(/^declare (?:abstract )?class (\w+)/gm), ([, name]) => name!);
+    // `EmbeddedClient` is the base class of `EmbeddedBroker` and `EmbeddedCluster`.
+    const published = ['EmbeddedClient', ...Object.values(EXPORTS).flatMap((each) => each.split(/\s+/))];
+    expect(classes.filter((name) => !published.includes(name))).toEqual([]);
+  });
+
+  test('every export has a doc comment and an example', () => {
+    expect(names.filter((name) => !/^[^@].*@example\s+\S/s.test(docOf(fileOf(entry), name)))).toEqual([]);
+  });
+});
+
+test('all examples type-check against the published declarations', async () => {
+  // Inside the package, where the name `samsa` resolves to it.
+  mkdirSync(join(root, '.cache'), { recursive: true });
+  const project = mkdtempSync(join(root, '.cache', 'examples-'));
+  onTestFinished(() => rmSync(project, { recursive: true }));
+  for (const [entry, list] of Object.entries(EXPORTS)) {
+    const names = list.split(/\s+/);
+    const examples = names.map((name) => `{ // ${name}\n${docOf(fileOf(entry), name).split(/@example\s/)[1]}\n}`);
+    const source = [`import { ${names.join(', ')} } from '${entry}';`, ...examples].join('\n');
+    writeFileSync(join(project, `${entry.replace('/', '-')}.mts`), source);
+  }
+  writeFileSync(join(project, 'globals.d.ts'), EXAMPLE_GLOBALS);
+  const compilerOptions = { strict: true, noEmit: true, module: 'nodenext', lib: ['esnext'], types: ['node'] };
+  writeFileSync(join(project, 'tsconfig.json'), JSON.stringify({ compilerOptions }));
+  const errors = await node('node_modules/typescript/bin/tsc', '-p', project).then(
+    () => '',
+    (failure) => failure.stdout || failure.message,
+  );
+  expect(errors).toBe('');
+});
