@@ -71,7 +71,7 @@ async function filled(directory) {
   const log = await samsa.Log.open({
     directory,
     topicPartition: { topic: 'bench', partition: 0 },
-    topicId: samsa.NO_TOPIC_ID,
+    topicId: samsa.ZERO_UUID,
     config: {
       ...samsa.defaultLogConfig,
       cleanupPolicy: new Set(['compact']),

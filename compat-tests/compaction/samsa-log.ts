@@ -4,9 +4,9 @@ import { type BatchView, batches, type NewRecord, records } from '../../protocol
 import { buildBatch, buildLegacy } from '../../protocol/records/builder.ts';
 import type { CompressionType } from '../../protocol/records/compression.ts';
 import { buildEndTxnMarker } from '../../protocol/records/control.ts';
+import { ZERO_UUID } from '../../protocol/wire/uuid-text.ts';
 import { cleanLog } from '../../src/broker/log/compaction/cleaner.ts';
 import { dirtyRange } from '../../src/broker/log/compaction/dirty-range.ts';
-import { NO_TOPIC_ID } from '../../src/broker/log/directories/file-names.ts';
 import { jobErrors } from '../../src/broker/log/jobs.ts';
 import { Log } from '../../src/broker/log/log.ts';
 import { defaultLogConfig, type LogConfig } from '../../src/broker/log/log-config.ts';
@@ -49,7 +49,7 @@ export async function runSamsa({
   const log = await Log.open({
     directory,
     topicPartition: { topic: 'log', partition: 0 },
-    topicId: NO_TOPIC_ID,
+    topicId: ZERO_UUID,
     config: { ...defaultLogConfig, ...config },
     fs: new NodeFileSystem(),
     clock,

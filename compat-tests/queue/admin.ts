@@ -1,8 +1,9 @@
 /** What the worker's scenarios need from a broker besides queues. */
+import { ConfigResourceType } from '../../protocol/constants.ts';
 import type { CompressionType } from '../../protocol/records/compression.ts';
 import { clientConfig } from '../../src/client/client-config.ts';
 import { Cluster } from '../../src/client/cluster.ts';
-import { alterConfigs, ConfigResourceType } from '../../src/client/configs.ts';
+import { alterConfigs } from '../../src/client/configs.ts';
 import { throwIfFailed } from '../../src/client/errors.ts';
 import { commitOffsets } from '../../src/client/groups/committed-offsets.ts';
 import { findGroup, lagsOf } from '../../src/client/groups/groups.ts';

@@ -1,6 +1,7 @@
 /** A change in two steps: its fields and a preview, then the confirmation. */
 import { Modal, Textarea, TextInput } from '@mantine/core';
 import { type ChangeEvent, useState } from 'react';
+import { partitionName } from '../../protocol/topic-partition.ts';
 import { tell } from '../app/notices.tsx';
 import { bytes, count } from '../format/numbers.ts';
 import { type Column, DataTable } from '../parts/data-table.tsx';
@@ -18,10 +19,8 @@ interface MoveRow {
   readonly bytes: number | null;
 }
 
-export const nameOfMove = ({ topic, partition }: MoveRow): string => `${topic}-${partition}`;
-
 export const moveColumns: Column<MoveRow>[] = [
-  { title: 'Partition', isWide: true, cell: (move) => <strong className="wraps">{nameOfMove(move)}</strong> },
+  { title: 'Partition', isWide: true, cell: (move) => <strong className="wraps">{partitionName(move)}</strong> },
   { title: 'From', cell: ({ from }) => from.join(', ') },
   { title: 'To', cell: ({ to }) => to.join(', ') },
   { title: 'To copy', isNumber: true, isMinor: true, cell: (move) => (move.bytes === null ? '–' : bytes(move.bytes)) },
@@ -82,7 +81,7 @@ export function ActionDialog({ action, onClose }: { readonly action: Action; rea
         {preview?.moves?.[0] !== undefined && (
           <details>
             <summary>Each move</summary>
-            <DataTable label="Planned moves" columns={moveColumns} rows={preview.moves} keyOf={nameOfMove} />
+            <DataTable label="Planned moves" columns={moveColumns} rows={preview.moves} keyOf={partitionName} />
           </details>
         )}
       </Form>

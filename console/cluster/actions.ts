@@ -1,4 +1,5 @@
 /** The changes that the tab Operations offers: their fields, their requests, and their previews in words. */
+import { partitionName } from '../../protocol/topic-partition.ts';
 import type { Json } from '../api/operations.ts';
 import { patch, post, put } from '../api/request.ts';
 import { parseConfigs } from '../format/configs.ts';
@@ -60,8 +61,6 @@ const TOPICS: Field = { name: 'topics', label: 'Topics', placeholder: 'orders*' 
 
 const numberOf = (text: string | undefined) => (text === undefined ? undefined : Number(text));
 const wordsOf = (text: string | undefined) => text?.split(/[\s,]+/).filter(Boolean);
-const nameOf = ({ topic, partition }: { readonly topic: string; readonly partition: number }) =>
-  `${topic}-${partition}`;
 
 function ofPlan({ moves, brokers = [], topics = [], logDirs = [], steps = [], findings = [] }: Json<'plan'>): Preview {
   const total = moves.reduce((sum, move) => sum + move.bytes, 0);
@@ -82,7 +81,7 @@ function ofPlan({ moves, brokers = [], topics = [], logDirs = [], steps = [], fi
     lines: [
       ...(moves.length === 0 ? [] : [`${counted(moves.length, 'move')}, ${bytes(total)} to copy`, ...ofBrokers]),
       ...ofTopics,
-      ...logDirs.map((move) => `${nameOf(move)} goes to ${move.path} of broker ${move.broker}`),
+      ...logDirs.map((move) => `${partitionName(move)} goes to ${move.path} of broker ${move.broker}`),
       ...steps,
     ],
     warnings: findings.map(({ text, advice = '' }) => `${text}. ${advice}`),
@@ -92,7 +91,9 @@ function ofPlan({ moves, brokers = [], topics = [], logDirs = [], steps = [], fi
 
 function ofElections({ partitions }: Json<'elected'>): Preview {
   return {
-    lines: partitions.flatMap((each) => (each.error === null ? [`Broker ${each.to} leads ${nameOf(each)}`] : [])),
+    lines: partitions.flatMap((each) =>
+      each.error === null ? [`Broker ${each.to} leads ${partitionName(each)}`] : [],
+    ),
     warnings: partitions.flatMap(({ error }) => error ?? []),
   };
 }
@@ -186,8 +187,8 @@ export const cancelMoves = action<Json<'cancelled'>>(
   { title: 'Cancel moves', verb: 'Cancel them', fields: [{ ...TOPICS, placeholder: 'all' }] },
   ({ topics }, preview) => post('cluster/moves/cancel', { topics: wordsOf(topics), preview }),
   ({ moves, spared }) => ({
-    lines: moves.map((move) => `${nameOf(move)} stays on ${move.from.join(', ')}`),
-    warnings: spared.map((move) => `${nameOf(move)} goes on moving, or it would lose a replica that is in sync`),
+    lines: moves.map((move) => `${partitionName(move)} stays on ${move.from.join(', ')}`),
+    warnings: spared.map((move) => `${partitionName(move)} goes on moving, or it would lose a replica that is in sync`),
   }),
 );
 

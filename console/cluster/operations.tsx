@@ -1,6 +1,7 @@
 /** The tab Operations: the running operation, moves, throttles, controllers and features. */
 import { Button } from '@mantine/core';
 import { type ReactNode, useState } from 'react';
+import { partitionName } from '../../protocol/topic-partition.ts';
 import { actionsColumn, RowAction } from '../access/row-action.tsx';
 import {
   type Json,
@@ -18,7 +19,7 @@ import { type Loaded, useLoaded } from '../app/use-loaded.ts';
 import { bytes, counted } from '../format/numbers.ts';
 import { type Column, DataTable } from '../parts/data-table.tsx';
 import { Failure } from '../parts/failure.tsx';
-import { ActionDialog, moveColumns, nameOfMove } from './action-dialog.tsx';
+import { ActionDialog, moveColumns } from './action-dialog.tsx';
 import {
   type Action,
   cancelMoves,
@@ -85,7 +86,7 @@ export function Operations() {
             label="Moves"
             columns={movingColumns}
             rows={data.moves}
-            keyOf={nameOfMove}
+            keyOf={partitionName}
             empty="No partition is moving."
           />
         )}

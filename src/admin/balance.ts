@@ -1,7 +1,7 @@
 /** `samsa cluster balance` without its output, and what it shares with the removal and the replacement of nodes. */
 
-import type { Cluster, TopicPartition } from '../client/cluster.ts';
-import { partitionName } from '../client/offsets.ts';
+import { partitionName, type TopicPartition } from '../../protocol/topic-partition.ts';
+import type { Cluster } from '../client/cluster.ts';
 import type { Layout, Move } from './balancer/layout.ts';
 import { planBalance } from './balancer/plan.ts';
 import { bytesOf } from './balancer/shares.ts';

@@ -1,6 +1,6 @@
 /** Finds the partitions that need an election, and elects their leaders. */
-import type { Cluster, TopicPartition } from '../client/cluster.ts';
-import { partitionName } from '../client/offsets.ts';
+import { partitionName, type TopicPartition } from '../../protocol/topic-partition.ts';
+import type { Cluster } from '../client/cluster.ts';
 import { electLeaders } from './partitions.ts';
 import { type ChosenPartition, matchPartitions, type PartitionChoice } from './topic-patterns.ts';
 

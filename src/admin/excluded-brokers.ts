@@ -1,7 +1,8 @@
 /** The brokers that balancing leaves alone. `samsa cluster remove` lists its broker there, so that nobody fills it again. */
 
+import { AlterConfigOp, ConfigResourceType } from '../../protocol/constants.ts';
 import type { Cluster } from '../client/cluster.ts';
-import { alterConfigs, ConfigOperation, ConfigResourceType, describeConfigs } from '../client/configs.ts';
+import { alterConfigs, describeConfigs } from '../client/configs.ts';
 import { AUTO_BALANCE_REPORT, EXCLUDED_BROKERS } from '../common/config/balance-keys.ts';
 
 export const ALL_BROKERS = { type: ConfigResourceType.BROKER, name: '' };
@@ -17,8 +18,8 @@ export function setExcluded(cluster: Cluster, id: number, isExcluded: boolean): 
     if ((await valueOnAnyBroker(cluster, AUTO_BALANCE_REPORT)) === undefined) return;
     const before = await excludedBrokers(cluster);
     if (before.includes(id) === isExcluded) return;
-    const removal = before.length === 1 ? ConfigOperation.DELETE : ConfigOperation.SUBTRACT;
-    const configOperation = isExcluded ? ConfigOperation.APPEND : removal;
+    const removal = before.length === 1 ? AlterConfigOp.DELETE : AlterConfigOp.SUBTRACT;
+    const configOperation = isExcluded ? AlterConfigOp.APPEND : removal;
     await alterConfigs(cluster, ALL_BROKERS, [{ name: EXCLUDED_BROKERS, value: `${id}`, configOperation }]);
   });
 }

@@ -1,9 +1,9 @@
 /** Asks a cluster for what the balancer needs to know, and runs the balancer. */
 
+import { partitionName } from '../../protocol/topic-partition.ts';
 import type { Cluster } from '../client/cluster.ts';
 import { errorOf, throwIfFailed } from '../client/errors.ts';
 import { describeLogDirs, type LogDir } from '../client/log-dirs.ts';
-import { partitionName } from '../client/offsets.ts';
 import { sleep } from '../common/async/sleep.ts';
 import type { Layout, Plan, Search } from './balancer/layout.ts';
 import { excludedBrokers } from './excluded-brokers.ts';

@@ -4,10 +4,10 @@ import {
   alterReplicaLogDirsRequest,
   alterReplicaLogDirsResponse,
 } from '../../protocol/schema/34-alter-replica-log-dirs.ts';
-import type { Cluster, TopicPartition } from '../client/cluster.ts';
+import { partitionName, type TopicPartition } from '../../protocol/topic-partition.ts';
+import type { Cluster } from '../client/cluster.ts';
 import { throwIfFailed } from '../client/errors.ts';
 import { describeLogDirs, type LogDir } from '../client/log-dirs.ts';
-import { partitionName } from '../client/offsets.ts';
 import { sizesIn } from './health/cluster-health.ts';
 
 const ALTER_LOG_DIRS = [alterReplicaLogDirsRequest, alterReplicaLogDirsResponse] as const;

@@ -1,7 +1,7 @@
 /** Moves that an operator has chosen: checks and starts them, shows their progress, and cancels them. */
 import { KafkaError } from '../../protocol/errors.ts';
-import type { Cluster, TopicPartition } from '../client/cluster.ts';
-import { partitionName } from '../client/offsets.ts';
+import { partitionName, type TopicPartition } from '../../protocol/topic-partition.ts';
+import type { Cluster } from '../client/cluster.ts';
 import { awaitEarlierReassignments, type RunOptions, runReassignments } from './balance.ts';
 import { sizesIn } from './health/cluster-health.ts';
 import { askForLogDirs } from './health/log-dir-health.ts';

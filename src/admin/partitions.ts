@@ -1,12 +1,12 @@
 /** Adds partitions, elects their leaders, and deletes their records. */
-import { byTopic } from '../../protocol/by-topic.ts';
 import { ErrorCode } from '../../protocol/errors.ts';
 import { deleteRecordsRequest, deleteRecordsResponse } from '../../protocol/schema/21-delete-records.ts';
 import { createPartitionsRequest, createPartitionsResponse } from '../../protocol/schema/37-create-partitions.ts';
 import { electLeadersRequest, electLeadersResponse } from '../../protocol/schema/43-elect-leaders.ts';
-import type { Cluster, TopicPartition } from '../client/cluster.ts';
+import { byTopic, partitionName, type TopicPartition } from '../../protocol/topic-partition.ts';
+import type { Cluster } from '../client/cluster.ts';
 import { errorOf, throwIfFailed } from '../client/errors.ts';
-import { groupByLeader, partitionName } from '../client/offsets.ts';
+import { groupByLeader } from '../client/offsets.ts';
 
 const CREATE_PARTITIONS = [createPartitionsRequest, createPartitionsResponse] as const;
 const ELECT_LEADERS = [electLeadersRequest, electLeadersResponse] as const;

@@ -1,4 +1,5 @@
 /** Quotas of users, client ids and addresses (KIP-546). */
+import { QuotaMatchType } from '../../protocol/constants.ts';
 import {
   describeClientQuotasRequest,
   describeClientQuotasResponse,
@@ -9,7 +10,6 @@ import { throwIfFailed } from '../client/errors.ts';
 
 const DESCRIBE_QUOTAS = [describeClientQuotasRequest, describeClientQuotasResponse] as const;
 const ALTER_QUOTAS = [alterClientQuotasRequest, alterClientQuotasResponse] as const;
-const MatchType = { EXACT: 0, DEFAULT: 1 } as const;
 
 /** Names by type: `user`, `client-id` or `ip`. Null is the default for all that have no quota of their own. */
 export type QuotaOwner = Readonly<Partial<Record<string, string | null>>>;
@@ -23,7 +23,7 @@ export interface Quota {
 export async function describeQuotas(cluster: Cluster, owner: QuotaOwner = {}): Promise<Quota[]> {
   const components = entityOf(owner).map(({ entityType, entityName: match }) => ({
     entityType,
-    matchType: match === null ? MatchType.DEFAULT : MatchType.EXACT,
+    matchType: match === null ? QuotaMatchType.DEFAULT : QuotaMatchType.EXACT,
     match,
   }));
   const response = await (await cluster.any()).send(DESCRIBE_QUOTAS, { components, strict: false });

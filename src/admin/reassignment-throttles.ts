@@ -1,16 +1,10 @@
 /** Limits the traffic of reassignments with the configs that `kafka-reassign-partitions --throttle` sets (KIP-73). */
 
-import type { Cluster, TopicPartition } from '../client/cluster.ts';
-import {
-  alterConfigs,
-  type ConfigChange,
-  ConfigOperation,
-  ConfigResourceType,
-  describeConfigs,
-  topicConfigs,
-} from '../client/configs.ts';
+import { AlterConfigOp, ConfigResourceType, ConfigSource } from '../../protocol/constants.ts';
+import { partitionName, type TopicPartition } from '../../protocol/topic-partition.ts';
+import type { Cluster } from '../client/cluster.ts';
+import { alterConfigs, type ConfigChange, describeConfigs, topicConfigs } from '../client/configs.ts';
 import { unlessDeleted } from '../client/errors.ts';
-import { partitionName } from '../client/offsets.ts';
 import type { Move } from './balancer/layout.ts';
 import { listReassignments } from './replicas.ts';
 
@@ -19,8 +13,6 @@ const SOURCES = 'leader.replication.throttled.replicas';
 const TARGETS = 'follower.replication.throttled.replicas';
 /** An operator's throttle of all replicas of a topic. It covers the moves, and stays. */
 const ALL = '*';
-/** `ConfigSource.DYNAMIC_BROKER_CONFIG`. */
-const SET_FOR_THIS_BROKER = 2;
 
 type Copy = Pick<Move, 'topic' | 'partition' | 'from' | 'to'>;
 
@@ -38,7 +30,7 @@ export async function throttleReassignments(
   const copying = moves.filter(isCopy);
   if (copying.length === 0) return;
   const value = `${bytesPerSecond}`;
-  await changeRates(cluster, ConfigOperation.SET, value, (own) => !sparesOthers || own === undefined);
+  await changeRates(cluster, AlterConfigOp.SET, value, (own) => !sparesOthers || own === undefined);
   const topics = [...new Set(copying.map(({ topic }) => topic))];
   for (const name of [SOURCES, TARGETS]) {
     for (const [topic, before] of await topicConfigs(await cluster.any(), topics, name)) {
@@ -48,7 +40,7 @@ export async function throttleReassignments(
         .flatMap(({ partition, from, to }) =>
           (name === SOURCES ? from : to.filter((id) => !from.includes(id))).map((id) => `${partition}:${id}`),
         );
-      await changeTopic(cluster, topic, { name, value: replicas.join(), configOperation: ConfigOperation.APPEND });
+      await changeTopic(cluster, topic, { name, value: replicas.join(), configOperation: AlterConfigOp.APPEND });
     }
   }
 }
@@ -75,14 +67,14 @@ export async function removeReassignmentThrottles(
       const entries = before.split(',');
       const gone = entries.filter((entry) => !stays({ topic, partition: Number.parseInt(entry, 10) }));
       if (gone.length === 0) continue;
-      const configOperation = gone.length < entries.length ? ConfigOperation.SUBTRACT : ConfigOperation.DELETE;
+      const configOperation = gone.length < entries.length ? AlterConfigOp.SUBTRACT : AlterConfigOp.DELETE;
       await changeTopic(cluster, topic, { name, value: gone.join(), configOperation });
     }
   }
   if (ongoing.length > 0) return;
   await changeRates(
     cluster,
-    ConfigOperation.DELETE,
+    AlterConfigOp.DELETE,
     null,
     (rate) => own === undefined || rate === `${own.bytesPerSecond}`,
   );
@@ -102,7 +94,7 @@ async function changeRates(
   for (const { nodeId } of (await cluster.metadata([])).brokers) {
     const broker = { type: ConfigResourceType.BROKER, name: `${nodeId}` };
     const configs = await describeConfigs(cluster, broker, { keys: RATES });
-    const own = configs.filter(({ configSource }) => configSource === SET_FOR_THIS_BROKER);
+    const own = configs.filter(({ configSource }) => configSource === ConfigSource.DYNAMIC_BROKER_CONFIG);
     const names = RATES.filter((name) => isWanted(own.find((config) => config.name === name)?.value));
     if (names.length > 0)
       await alterConfigs(

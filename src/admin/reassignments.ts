@@ -1,8 +1,8 @@
 /** Carries out the balancer's moves with reassignments and elections. */
 import { KafkaError } from '../../protocol/errors.ts';
-import type { Cluster, TopicMetadata, TopicPartition } from '../client/cluster.ts';
+import { partitionName, type TopicPartition } from '../../protocol/topic-partition.ts';
+import type { Cluster, TopicMetadata } from '../client/cluster.ts';
 import { isNearlyFull } from '../client/log-dirs.ts';
-import { partitionName } from '../client/offsets.ts';
 import { sleep } from '../common/async/sleep.ts';
 import type { Move } from './balancer/layout.ts';
 import { sizesIn } from './health/cluster-health.ts';

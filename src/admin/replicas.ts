@@ -8,7 +8,8 @@ import {
   listPartitionReassignmentsRequest,
   listPartitionReassignmentsResponse,
 } from '../../protocol/schema/46-list-partition-reassignments.ts';
-import type { Cluster, ClusterMetadata, TopicPartition } from '../client/cluster.ts';
+import type { TopicPartition } from '../../protocol/topic-partition.ts';
+import type { Cluster, ClusterMetadata } from '../client/cluster.ts';
 import { throwIfFailed } from '../client/errors.ts';
 
 const ALTER_REASSIGNMENTS = [alterPartitionReassignmentsRequest, alterPartitionReassignmentsResponse] as const;

@@ -1,14 +1,13 @@
 /** Shows, sets and removes the throttles of replication (KIP-73), whoever has set them. */
+import { AlterConfigOp, ConfigResourceType, ConfigSource } from '../../protocol/constants.ts';
 import type { Cluster } from '../client/cluster.ts';
-import { alterConfigs, ConfigOperation, ConfigResourceType, describeConfigs, topicConfigs } from '../client/configs.ts';
+import { alterConfigs, describeConfigs, topicConfigs } from '../client/configs.ts';
 import { RATES, throttleReassignments } from './reassignment-throttles.ts';
 import { listReassignments } from './replicas.ts';
 import { matchTopics } from './topic-patterns.ts';
 
 const { BROKER, TOPIC } = ConfigResourceType;
 const REPLICAS = ['leader.replication.throttled.replicas', 'follower.replication.throttled.replicas'] as const;
-/** `DescribeConfigsResponse.ConfigSource`: set for one broker, and for all. */
-const [OF_BROKER, OF_ALL_BROKERS] = [2, 3];
 
 /** A rate limits only the replicas that the topics list. */
 export interface Throttles {
@@ -29,7 +28,8 @@ export function listThrottles(cluster: Cluster): Promise<Throttles> {
     const rates: Throttles['brokers'] = [];
     for (const broker of [null, ...brokers.map(({ nodeId }) => nodeId).sort((a, b) => a - b)]) {
       const configs = await describeConfigs(cluster, { type: BROKER, name: `${broker ?? ''}` }, { keys: RATES });
-      const own = configs.filter(({ configSource }) => configSource === (broker === null ? OF_ALL_BROKERS : OF_BROKER));
+      const source = broker === null ? ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG : ConfigSource.DYNAMIC_BROKER_CONFIG;
+      const own = configs.filter(({ configSource }) => configSource === source);
       const [leader = null, follower = null] = RATES.map((key) => {
         const value = own.find(({ name }) => name === key)?.value;
         return typeof value === 'string' ? Number(value) : null;
@@ -84,7 +84,7 @@ export async function removeThrottles(
 
 /** Sets the configs for both directions. A null value deletes them. */
 function write(cluster: Cluster, type: number, name: string, value: string | null, validateOnly: boolean) {
-  const configOperation = value === null ? ConfigOperation.DELETE : ConfigOperation.SET;
+  const configOperation = value === null ? AlterConfigOp.DELETE : AlterConfigOp.SET;
   const changes = (type === BROKER ? RATES : REPLICAS).map((key) => ({ name: key, value, configOperation }));
   return cluster.retrying(() => alterConfigs(cluster, { type, name }, changes, { validateOnly }));
 }

@@ -1,12 +1,13 @@
 /** What is where in tiered topics, and whether their uploads fail. Apache Kafka tells the offsets, and Samsa also the rest. */
+import { EARLIEST_LOCAL_TIMESTAMP, LATEST_TIERED_TIMESTAMP } from '../../protocol/constants.ts';
+import { partitionName } from '../../protocol/topic-partition.ts';
 import { TIER_REPORT, type TierFailure, type TierReport } from '../broker/config/tier-report.ts';
 import type { Cluster, TopicMetadata } from '../client/cluster.ts';
 import { leadersBytes, sumOf } from '../client/log-dirs.ts';
-import { EARLIEST_LOCAL, listOffsetsOnce, partitionName } from '../client/offsets.ts';
+import { listOffsetsOnce } from '../client/offsets.ts';
 import { fromBrokers, reported } from '../client/reports.ts';
 import { count, type Finding } from './health/finding.ts';
 
-const LATEST_TIERED = -5;
 const TIMEOUT_MS = 2000;
 /** A shorter failure is only a warning. */
 const PROBLEM_AFTER_MS = 60_000;
@@ -37,8 +38,8 @@ export async function topicTiers(
   const topic = name ?? '';
   const places = partitions.map(({ partitionIndex: partition }) => ({ topic, partition }));
   const [{ found: localStarts }, { found: lastRemotes }, sizes, reports] = await Promise.all([
-    listOffsetsOnce(cluster, places, EARLIEST_LOCAL),
-    listOffsetsOnce(cluster, places, LATEST_TIERED),
+    listOffsetsOnce(cluster, places, EARLIEST_LOCAL_TIMESTAMP),
+    listOffsetsOnce(cluster, places, LATEST_TIERED_TIMESTAMP),
     leadersBytes(cluster, places),
     tierReports(cluster, new Set(partitions.map(({ leaderId }) => leaderId))),
   ]);

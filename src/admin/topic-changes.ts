@@ -3,9 +3,10 @@
  * they move, and rises when the new ones are in sync, so that producers with acks=all never fail.
  */
 
+import { AlterConfigOp, ConfigResourceType, ConfigSource } from '../../protocol/constants.ts';
 import { KafkaError } from '../../protocol/errors.ts';
 import type { Cluster } from '../client/cluster.ts';
-import { alterConfigs, ConfigOperation, ConfigResourceType, describeConfigs } from '../client/configs.ts';
+import { alterConfigs, describeConfigs } from '../client/configs.ts';
 import { unlessDeleted } from '../client/errors.ts';
 import type { SystemTopics } from '../common/config/system-topics.ts';
 import { awaitEarlierReassignments, type RunOptions, runReassignments } from './balance.ts';
@@ -16,8 +17,6 @@ import type { Transfer } from './reassignments.ts';
 import { replicasFor } from './replicas.ts';
 import { matchTopics, type NamedTopic } from './topic-patterns.ts';
 
-/** `DescribeConfigsResponse.ConfigSource`. */
-const SET_ON_TOPIC = 1;
 /** How long a broker's metadata may lag behind the controller's. */
 const METADATA_LAG_MS = 10_000;
 
@@ -191,7 +190,8 @@ async function configsFor(cluster: Cluster, topic: string, wish: TopicChangeRequ
     METADATA_LAG_MS,
   );
   const ownValue = (key: string): string | null =>
-    described.find(({ name, configSource }) => name === key && configSource === SET_ON_TOPIC)?.value ?? null;
+    described.find(({ name, configSource }) => name === key && configSource === ConfigSource.TOPIC_CONFIG)?.value ??
+    null;
   const { value, synonyms = [] } = described.find(({ name }) => name === MIN_ISR) ?? {};
   const before = Number(value ?? 1);
   if (factor !== undefined && !wanted.has(MIN_ISR)) {
@@ -199,7 +199,7 @@ async function configsFor(cluster: Cluster, topic: string, wish: TopicChangeRequ
     const following = followingMinIsr(before, factor, isShrinking);
     if (following !== before) wanted.set(MIN_ISR, `${following}`);
   }
-  const inherited = synonyms.find(({ source }) => source !== SET_ON_TOPIC)?.value ?? 1;
+  const inherited = synonyms.find(({ source }) => source !== ConfigSource.TOPIC_CONFIG)?.value ?? 1;
   const after = wanted.has(MIN_ISR) ? Number(wanted.get(MIN_ISR) ?? inherited) : before;
   // A leader asks for at most as many replicas as it has, and new ones count before they are in sync.
   const during = sizes.reduce((least, size) => Math.min(least, size), Math.min(before, after));
@@ -217,7 +217,7 @@ async function writeConfigs(
   validateOnly = false,
 ): Promise<void> {
   if (values.length === 0) return;
-  const { SET, DELETE } = ConfigOperation;
+  const { SET, DELETE } = AlterConfigOp;
   const changes = values.map(({ name, to }) => ({ name, value: to, configOperation: to === null ? DELETE : SET }));
   const resource = { type: ConfigResourceType.TOPIC, name: topic };
   await cluster.retrying(() => alterConfigs(cluster, resource, changes, { validateOnly }), METADATA_LAG_MS);

@@ -1,6 +1,7 @@
 /** Chooses topics and partitions by patterns such as `orders*`. */
 import { KafkaError } from '../../protocol/errors.ts';
-import type { Cluster, TopicMetadata, TopicPartition } from '../client/cluster.ts';
+import type { TopicPartition } from '../../protocol/topic-partition.ts';
+import type { Cluster, TopicMetadata } from '../client/cluster.ts';
 import { throwIfFailed } from '../client/errors.ts';
 
 export type NamedTopic = TopicMetadata & { readonly name: string };

@@ -1,7 +1,9 @@
+import { CoordinatorType } from '../../protocol/constants.ts';
 import { ErrorCode, isRetriable, KafkaError } from '../../protocol/errors.ts';
 import { metadataRequest, metadataResponse } from '../../protocol/schema/03-metadata.ts';
 import { findCoordinatorRequest, findCoordinatorResponse } from '../../protocol/schema/10-find-coordinator.ts';
 import type { Decoded, Encodable, Message } from '../../protocol/schema/table.ts';
+import type { TopicPartition } from '../../protocol/topic-partition.ts';
 import { exponentialBackoff, retry } from '../common/async/retry.ts';
 import { hostAndPort } from '../common/net/address.ts';
 import { ConnectionError } from '../common/net/client-socket.ts';
@@ -16,9 +18,6 @@ const METADATA = [metadataRequest, metadataResponse] as const;
 const FIND_COORDINATOR = [findCoordinatorRequest, findCoordinatorResponse] as const;
 /** The last version that asks for a single key. */
 const FIND_COORDINATOR_VERSION = 3;
-/** FindCoordinator's key types. */
-const GROUP = 0;
-const TRANSACTION = 1;
 
 const FIRST_BACKOFF_MS = 50;
 /** After this time of retries the caller is told why. Elections are usually shorter. */
@@ -32,11 +31,6 @@ export type ClusterMetadata = Decoded<typeof metadataResponse>;
 export type TopicMetadata = ClusterMetadata['topics'][number];
 
 export type CoordinatorKind = 'group' | 'transaction';
-
-export interface TopicPartition {
-  readonly topic: string;
-  readonly partition: number;
-}
 
 /** Connects to the broker at an address. */
 export type OpenBroker = (address: Address, config: ClientConfig, ports: ClientPorts) => Promise<BrokerLink>;
@@ -193,7 +187,7 @@ export class Cluster {
 
   /** The broker that coordinates a group or transactional id. */
   async findCoordinator(key: string, kind: CoordinatorKind = 'group'): Promise<Address & { readonly nodeId: number }> {
-    const body = { key, keyType: kind === 'group' ? GROUP : TRANSACTION };
+    const body = { key, keyType: kind === 'group' ? CoordinatorType.GROUP : CoordinatorType.TRANSACTION };
     const options = { maxVersion: FIND_COORDINATOR_VERSION };
     const response = await (await this.any()).send(FIND_COORDINATOR, body, options);
     throwIfFailed(response, `the coordinator of ${kind} ${key}`);

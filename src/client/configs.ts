@@ -1,4 +1,5 @@
 /** Reads and changes configurations of topics, brokers and other resources. */
+import { ConfigResourceType } from '../../protocol/constants.ts';
 import { KafkaError } from '../../protocol/errors.ts';
 import { describeConfigsRequest, describeConfigsResponse } from '../../protocol/schema/32-describe-configs.ts';
 import {
@@ -12,12 +13,6 @@ import { throwIfFailed } from './errors.ts';
 
 const DESCRIBE_CONFIGS = [describeConfigsRequest, describeConfigsResponse] as const;
 const INCREMENTAL_ALTER_CONFIGS = [incrementalAlterConfigsRequest, incrementalAlterConfigsResponse] as const;
-
-/** `ConfigResource.Type`. */
-export const ConfigResourceType = { TOPIC: 2, BROKER: 4, BROKER_LOGGER: 8, CLIENT_METRICS: 16, GROUP: 32 } as const;
-
-/** `AlterConfigOp.OpType`. */
-export const ConfigOperation = { SET: 0, DELETE: 1, APPEND: 2, SUBTRACT: 3 } as const;
 
 export interface ConfigResource {
   readonly type: number;

@@ -1,20 +1,15 @@
+import { EARLIEST_LOCAL_TIMESTAMP, IsolationLevel } from '../../protocol/constants.ts';
 import type { KafkaError } from '../../protocol/errors.ts';
 import { batches } from '../../protocol/records/batch.ts';
 import { fetchRequest, fetchResponse } from '../../protocol/schema/01-fetch.ts';
 import type { Decoded } from '../../protocol/schema/table.ts';
+import { partitionName, type TopicPartition } from '../../protocol/topic-partition.ts';
 import { unlessAborted } from '../common/async/unless-aborted.ts';
 import { textKey } from '../common/collections/safe-keys.ts';
 import { type Cluster, mayPass } from './cluster.ts';
 import { requestError, throwIfFailed } from './errors.ts';
 import { abortedFilter, type ConsumedMessage, readRecords } from './messages.ts';
-import {
-  EARLIEST_LOCAL,
-  groupByLeader,
-  type Isolation,
-  listOffsetsOnce,
-  partitionName,
-  type TopicPartition,
-} from './offsets.ts';
+import { groupByLeader, type Isolation, listOffsetsOnce } from './offsets.ts';
 import { Unpacker } from './unpacker.ts';
 
 const FETCH = [fetchRequest, fetchResponse] as const;
@@ -102,7 +97,7 @@ export class Fetcher {
   async #awaitsStore(fetched: readonly FetchedPartition[]): Promise<boolean> {
     const behind = fetched.filter(({ fetchOffset, endOffset }) => fetchOffset < endOffset);
     if (behind.length === 0) return false;
-    const { found, failure } = await listOffsetsOnce(this.#cluster, behind, EARLIEST_LOCAL);
+    const { found, failure } = await listOffsetsOnce(this.#cluster, behind, EARLIEST_LOCAL_TIMESTAMP);
     // The leader has changed or ended, and the next fetch reports that.
     if (mayPass(failure)) return true;
     return behind.some((each) => each.fetchOffset < (found.get(partitionName(each)) ?? -1));
@@ -153,7 +148,8 @@ async function fetchFrom(
     maxWaitMs,
     minBytes,
     maxBytes,
-    isolationLevel: options.isolation === 'read_committed' ? 1 : 0,
+    isolationLevel:
+      options.isolation === 'read_committed' ? IsolationLevel.READ_COMMITTED : IsolationLevel.READ_UNCOMMITTED,
     topics: led.map(({ topic, partition, offset }) => ({
       topic,
       partitions: [{ partition, fetchOffset: offset, partitionMaxBytes: options.maxPartitionBytes ?? maxBytes }],

@@ -1,5 +1,6 @@
 import { ErrorCode } from '../../protocol/errors.ts';
 import { initProducerIdRequest, initProducerIdResponse } from '../../protocol/schema/22-init-producer-id.ts';
+import { partitionName } from '../../protocol/topic-partition.ts';
 import type { Cluster } from './cluster.ts';
 import type { BatchResponses, PartitionBatch } from './delivery.ts';
 import { throwIfFailed } from './errors.ts';
@@ -72,7 +73,7 @@ export class IdempotentProducer {
   }
 
   stamp(topic: string, partition: number): ProducerStamp {
-    const baseSequence = this.#sequences.get(`${topic}-${partition}`) ?? 0;
+    const baseSequence = this.#sequences.get(partitionName({ topic, partition })) ?? 0;
     return { ...this.#identity, baseSequence, isTransactional: this.transactionalId !== null };
   }
 
@@ -80,7 +81,7 @@ export class IdempotentProducer {
     for (const { partition, records } of batches) {
       if (responses.get(partition)?.errorCode !== ErrorCode.NONE) continue;
       const { baseSequence } = this.stamp(topic, partition);
-      this.#sequences.set(`${topic}-${partition}`, (baseSequence + records.length) % SEQUENCES);
+      this.#sequences.set(partitionName({ topic, partition }), (baseSequence + records.length) % SEQUENCES);
     }
   }
 }

@@ -1,8 +1,10 @@
 /** Places in partitions, as users write them. */
 
+import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../protocol/constants.ts';
+import { partitionName, type TopicPartition } from '../../protocol/topic-partition.ts';
 import type { Cluster } from './cluster.ts';
 import { parseDate } from './iso-time.ts';
-import { EARLIEST, type Isolation, LATEST, listOffsets, partitionName, type TopicPartition } from './offsets.ts';
+import { type Isolation, listOffsets } from './offsets.ts';
 
 export type OffsetSpec =
   | { readonly kind: 'earliest' | 'latest' }
@@ -53,8 +55,8 @@ export async function resolveOffsets(
   spec: OffsetSpec,
   isolation?: Isolation,
 ): Promise<Map<string, number>> {
-  const starts = await listOffsets(cluster, partitions, EARLIEST);
-  const ends = await listOffsets(cluster, partitions, LATEST, isolation);
+  const starts = await listOffsets(cluster, partitions, EARLIEST_TIMESTAMP);
+  const ends = await listOffsets(cluster, partitions, LATEST_TIMESTAMP, isolation);
   const times = spec.kind === 'time' ? await listOffsets(cluster, partitions, spec.timestamp) : undefined;
   return new Map(
     partitions.map((each) => {

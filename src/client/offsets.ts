@@ -1,31 +1,20 @@
 /** Resolves timestamps and the ends of partitions to offsets. */
-import { byTopic } from '../../protocol/by-topic.ts';
+import { CONSUMER_REPLICA_ID, IsolationLevel } from '../../protocol/constants.ts';
 import { KafkaError } from '../../protocol/errors.ts';
 import { listOffsetsRequest, listOffsetsResponse } from '../../protocol/schema/02-list-offsets.ts';
-import { type Cluster, mayPass, type TopicPartition } from './cluster.ts';
+import { byTopic, partitionName, type TopicPartition } from '../../protocol/topic-partition.ts';
+import { type Cluster, mayPass } from './cluster.ts';
 import { errorOf } from './errors.ts';
-
-export type { TopicPartition } from './cluster.ts';
 
 const LIST_OFFSETS = [listOffsetsRequest, listOffsetsResponse] as const;
 /** Later versions only add the special timestamps −4 and below. */
 const LIST_OFFSETS_VERSION = 9;
-
-/** Special values for ListOffsets in place of a timestamp. */
-export const EARLIEST = -2;
-export const LATEST = -1;
-/** The first record that is not only in remote storage. */
-export const EARLIEST_LOCAL = -4;
 
 /**
  * Whether to read messages of open and aborted transactions.
  * @example const isolation: Isolation = 'read_committed';
  */
 export type Isolation = 'read_uncommitted' | 'read_committed';
-
-export function partitionName({ topic, partition }: TopicPartition): string {
-  return `${topic}-${partition}`;
-}
 
 /**
  * The offset of each partition's first record at `timestamp` (milliseconds) or later, −1 if there is none. Also accepts
@@ -59,8 +48,8 @@ export async function listOffsetsOnce(
   const failures: unknown[] = [...leaderless.values()];
   const ask = async (leader: number, led: readonly TopicPartition[]): Promise<void> => {
     const body = {
-      replicaId: -1,
-      isolationLevel: isolation === 'read_committed' ? 1 : 0,
+      replicaId: CONSUMER_REPLICA_ID,
+      isolationLevel: isolation === 'read_committed' ? IsolationLevel.READ_COMMITTED : IsolationLevel.READ_UNCOMMITTED,
       topics: byTopic(led).map(([name, indexes]) => ({
         name,
         partitions: indexes.map((partitionIndex) => ({ partitionIndex, timestamp: BigInt(timestamp) })),

@@ -1,16 +1,10 @@
+import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../protocol/constants.ts';
 import { KafkaError } from '../../protocol/errors.ts';
+import { partitionName, type TopicPartition } from '../../protocol/topic-partition.ts';
 import { sleep } from '../common/async/sleep.ts';
 import { type Cluster, mayPass, TROUBLE_AFTER_MS } from './cluster.ts';
 import { type FetchedPartition, Fetcher } from './fetch.ts';
-import {
-  EARLIEST,
-  type Isolation,
-  LATEST,
-  listOffsetsOnce,
-  partitionName,
-  type TopicPartition,
-  worstOf,
-} from './offsets.ts';
+import { type Isolation, listOffsetsOnce, worstOf } from './offsets.ts';
 
 const MAX_WAIT_MS = 500;
 const DEFAULT_MAX_BYTES = 8 * 1024 * 1024;
@@ -77,7 +71,7 @@ export class PartitionReader {
   async locate(): Promise<unknown> {
     const unknown = [...this.#positions.values()].filter(({ offset }) => offset < 0);
     if (unknown.length === 0) return undefined;
-    const timestamp = this.#offsetReset === 'earliest' ? EARLIEST : LATEST;
+    const timestamp = this.#offsetReset === 'earliest' ? EARLIEST_TIMESTAMP : LATEST_TIMESTAMP;
     try {
       const { found, failure } = await listOffsetsOnce(this.#cluster, unknown, timestamp, this.#isolation);
       for (const position of unknown) position.offset = found.get(partitionName(position)) ?? -1;

@@ -1,8 +1,9 @@
 /** Reads what brokers of Samsa report about themselves, beyond Kafka's protocol (ADR 0054). */
 
+import { ConfigResourceType } from '../../protocol/constants.ts';
 import { unlessAborted } from '../common/async/unless-aborted.ts';
 import type { Cluster } from './cluster.ts';
-import { ConfigResourceType, describeConfigs } from './configs.ts';
+import { describeConfigs } from './configs.ts';
 
 /** Asks brokers, by default all live ones, in the order of their ids. The report is null if a broker fails or is late. */
 export async function fromBrokers<T>(

@@ -1,6 +1,6 @@
+import { EARLIEST_TIMESTAMP } from '../../protocol/constants.ts';
 import type { Position } from '../client/fetch.ts';
 import { findGroup, lagsOf } from '../client/groups/groups.ts';
-import { EARLIEST } from '../client/offsets.ts';
 import type { Clock } from '../common/platform/clock.ts';
 import type { EmbeddedLink } from './link.ts';
 
@@ -21,7 +21,7 @@ export async function checkCaughtUp(client: EmbeddedLink, clock: Clock, groupId:
     );
     if (lags.length === 0) throw new Error(`group ${groupId} has no partitions and has committed nothing`);
     for (const { topic, partition, offset, end } of lags) {
-      const position = offset ?? (await client.listOffset(topic, partition, EARLIEST));
+      const position = offset ?? (await client.listOffset(topic, partition, EARLIEST_TIMESTAMP));
       if (end === null || !(await hasMessages(client, { topic, partition, offset: position }, end))) continue;
       const reason = `group ${groupId} has not read all of ${topic}-${partition}`;
       if (offset !== null) throw new Error(`${reason}: ${offset} is committed, the end is ${end}`);

@@ -1,5 +1,7 @@
+import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../protocol/constants.ts';
+import type { TopicPartition } from '../../protocol/topic-partition.ts';
 import { type ConsumedMessage, toConsumed } from '../client/consumed-message.ts';
-import { EARLIEST, type Isolation, LATEST, type TopicPartition } from '../client/offsets.ts';
+import type { Isolation } from '../client/offsets.ts';
 import type { EmbeddedLink } from './link.ts';
 
 /** How long a single fetch waits before the stream sends the next one. */
@@ -101,5 +103,5 @@ export async function startOffset(
   isolation: Isolation,
 ): Promise<number> {
   if (typeof offset === 'number') return offset;
-  return client.listOffset(topic, partition, offset === 'latest' ? LATEST : EARLIEST, isolation);
+  return client.listOffset(topic, partition, offset === 'latest' ? LATEST_TIMESTAMP : EARLIEST_TIMESTAMP, isolation);
 }

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
+import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../protocol/constants.ts';
 import { ErrorCode } from '../../protocol/errors.ts';
 import { BatchView, records } from '../../protocol/records/batch.ts';
 import type { LocalClient } from '../../src/client/local/local-client.ts';
-import { EARLIEST, LATEST } from '../../src/client/offsets.ts';
 import { fetch } from '../support/apis.ts';
 import { startTestBroker } from '../support/test-broker.ts';
 import { NEVER_MS } from '../support/timeouts.ts';
@@ -130,7 +130,9 @@ describe('local client', () => {
     await client.produce('t', [{ value: 'a', timestamp: 1_000 }]);
     await client.produce('t', [{ value: 'b', timestamp: 2_000 }]);
     const at = (timestamp: number) => client.listOffset('t', 0, timestamp);
-    expect([await at(EARLIEST), await at(1_001), await at(3_000), await at(LATEST)]).toEqual([0, 1, -1, 2]);
+    expect([await at(EARLIEST_TIMESTAMP), await at(1_001), await at(3_000), await at(LATEST_TIMESTAMP)]).toEqual([
+      0, 1, -1, 2,
+    ]);
   });
 
   test('an error of one partition stands in its place', async () => {

@@ -1,8 +1,7 @@
 /** The metadata of a cluster of whole brokers on simulated machines. */
 import { expect, it } from 'vitest';
+import { AlterConfigOp, ConfigResourceType } from '../../protocol/constants.ts';
 import { ErrorCode } from '../../protocol/errors.ts';
-import { AlterConfigOp } from '../../src/broker/metadata/controller-requests.ts';
-import { ConfigResource } from '../../src/broker/metadata/image/image.ts';
 import * as api from '../support/apis.ts';
 import { BrokerCluster, imageOf, SOON_MS } from './broker-cluster.ts';
 import { bytesOf } from './cluster/replica-watch.ts';
@@ -64,7 +63,7 @@ it('a broker checks changes of its own configs, which the controller could not',
   const broker = await world.finish(world.newClient().broker(4));
   const setListeners = async (value: string) => {
     const configs = [{ name: 'listeners', configOperation: AlterConfigOp.SET, value }];
-    const resources = [{ resourceType: ConfigResource.BROKER, resourceName: '4', configs }];
+    const resources = [{ resourceType: ConfigResourceType.BROKER, resourceName: '4', configs }];
     const { responses } = await world.finish(broker.send(api.incrementalAlterConfigs, { resources }));
     return responses[0]!.errorCode;
   };

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { ConfigResourceType, describeConfigs } from '../../src/client/configs.ts';
-import { LATEST } from '../../src/client/offsets.ts';
+import { ConfigResourceType, LATEST_TIMESTAMP } from '../../protocol/constants.ts';
+import { describeConfigs } from '../../src/client/configs.ts';
 import { BrokerCluster } from './broker-cluster.ts';
 
 it('a client in the process of one broker writes to the partitions of all, and reads them', async () => {
@@ -34,7 +34,7 @@ it('a client in the process of one broker writes to the partitions of all, and r
     expect(await world.finish(waiting)).toEqual([`later ${offset}`]);
     expect(world.time.monotonic() - writtenMs).toBeLessThan(100);
   }
-  const ends = messages.map(({ partition }) => client.listOffset('t', partition, LATEST));
+  const ends = messages.map(({ partition }) => client.listOffset('t', partition, LATEST_TIMESTAMP));
   expect(await world.finish(Promise.all(ends))).toEqual([1, 1, 1, 1, 4, 1]);
 
   const last = { type: ConfigResourceType.BROKER, name: '3' };

@@ -4,11 +4,12 @@
  */
 import { join } from 'node:path';
 import { expect } from 'vitest';
+import { AlterConfigOp, ConfigResourceType } from '../../protocol/constants.ts';
 import { KafkaError } from '../../protocol/errors.ts';
 import { batches, records } from '../../protocol/records/batch.ts';
 import type { CompressionType } from '../../protocol/records/compression.ts';
 import { Broker } from '../../src/broker/node/broker.ts';
-import { alterConfigs, ConfigOperation, ConfigResourceType } from '../../src/client/configs.ts';
+import { alterConfigs } from '../../src/client/configs.ts';
 import { commitOffsets, committedOffsets } from '../../src/client/groups/committed-offsets.ts';
 import type { LocalClient } from '../../src/client/local/local-client.ts';
 import { Transactions } from '../../src/client/transactions/transactions.ts';
@@ -65,7 +66,7 @@ export async function usedDisks(): Promise<{ readonly stopped: Disk; readonly ki
   // Only now, so that there is one compaction, which has ended when its checkpoint is there. A start would complete one
   // that the kill interrupts, and rightly drop records that the judge expects.
   await alterConfigs(client.cluster, { type: ConfigResourceType.TOPIC, name: 'customers' }, [
-    { name: 'cleanup.policy', value: 'compact', configOperation: ConfigOperation.SET },
+    { name: 'cleanup.policy', value: 'compact', configOperation: AlterConfigOp.SET },
   ]);
   const checkpoint = () => String(fs.startup.readFile(`${PLACE}/cleaner-offset-checkpoint`) ?? '');
   await eventually(() => expect(checkpoint()).toContain('customers'));

@@ -1,11 +1,12 @@
 /** What each broker has before and after moves. */
+import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { Layout, Move, PartitionLayout } from './layout.ts';
 
 /** `traffic` is what is written to a broker's replicas, in bytes per second. */
 export function sharesOf({ brokers, partitions }: Layout, moves: readonly Move[]) {
-  const targets = new Map(moves.map(({ topic, partition, to }) => [`${topic}-${partition}`, to]));
+  const targets = new Map(moves.map(({ topic, partition, to }) => [partitionName({ topic, partition }), to]));
   const moved = partitions.map((each) => {
-    const to = targets.get(`${each.topic}-${each.partition}`);
+    const to = targets.get(partitionName(each));
     return to === undefined ? each : { ...each, replicas: to, leader: to[0]! };
   });
   const share = (id: number, all: readonly PartitionLayout[]) => {

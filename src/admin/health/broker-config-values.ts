@@ -1,5 +1,6 @@
+import { ConfigResourceType } from '../../../protocol/constants.ts';
 import type { Cluster } from '../../client/cluster.ts';
-import { ConfigResourceType, describeConfigs } from '../../client/configs.ts';
+import { describeConfigs } from '../../client/configs.ts';
 import { unlessAborted } from '../../common/async/unless-aborted.ts';
 
 /**

@@ -1,11 +1,11 @@
 /** The nodes of a cluster, and what is wrong with them. */
 import { describeClusterRequest, describeClusterResponse } from '../../../protocol/schema/60-describe-cluster.ts';
+import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { Cluster, TopicMetadata } from '../../client/cluster.ts';
 import { topicConfigs } from '../../client/configs.ts';
 import type { BrokerLink } from '../../client/connection-pool.ts';
 import { throwIfFailed } from '../../client/errors.ts';
 import type { LogDir } from '../../client/log-dirs.ts';
-import { partitionName } from '../../client/offsets.ts';
 import { hostAndPort } from '../../common/net/address.ts';
 import { tierFindings } from '../tiers.ts';
 import { autoBalanceFindings } from './auto-balance-health.ts';

@@ -1,9 +1,11 @@
 /** Asks for the controllers of a cluster, through a broker. */
+import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { describeQuorumRequest, describeQuorumResponse } from '../../../protocol/schema/55-describe-quorum.ts';
 import type { Decoded } from '../../../protocol/schema/table.ts';
+import { METADATA_TOPIC } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
-import { ConfigResourceType, describeConfigs } from '../../client/configs.ts';
+import { describeConfigs } from '../../client/configs.ts';
 import { throwIfFailed } from '../../client/errors.ts';
 import { unlessAborted } from '../../common/async/unless-aborted.ts';
 import type { Finding } from './finding.ts';
@@ -11,7 +13,6 @@ import type { Brokers } from './partition-health.ts';
 import { isSilent, type QuorumHealth, type QuorumReplica } from './quorum-health.ts';
 
 const DESCRIBE_QUORUM = [describeQuorumRequest, describeQuorumResponse] as const;
-const METADATA_TOPIC = '__cluster_metadata';
 
 type QuorumResponse = Decoded<typeof describeQuorumResponse>;
 type QuorumState = QuorumResponse['topics'][number]['partitions'][number];

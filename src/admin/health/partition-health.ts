@@ -3,6 +3,7 @@
  * do.
  */
 
+import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { TopicMetadata } from '../../client/cluster.ts';
 import { replicationFactor } from '../../common/config/cluster-size.ts';
 import { count, type Finding } from './finding.ts';
@@ -189,6 +190,8 @@ export function needed({ minIsr, replicaNodes }: Partition): number {
 }
 
 function names(partitions: readonly Partition[]): string {
-  const some = partitions.slice(0, MAX_PARTITIONS).map(({ topic, partitionIndex }) => `${topic}-${partitionIndex}`);
+  const some = partitions
+    .slice(0, MAX_PARTITIONS)
+    .map(({ topic, partitionIndex }) => partitionName({ topic, partition: partitionIndex }));
   return `${some.join(', ')}${partitions.length > MAX_PARTITIONS ? ' …' : ''}`;
 }

@@ -1,9 +1,10 @@
 /** Lists the controllers of a cluster, and gives or takes their votes (KIP-853). */
+import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { addRaftVoterRequest, addRaftVoterResponse } from '../../../protocol/schema/80-add-raft-voter.ts';
 import type { Address } from '../../client/client-config.ts';
 import type { Cluster } from '../../client/cluster.ts';
-import { ConfigResourceType, describeConfigs } from '../../client/configs.ts';
+import { describeConfigs } from '../../client/configs.ts';
 import { throwIfFailed } from '../../client/errors.ts';
 import { type Endpoint, parseEndpoints } from '../../common/config/listeners.ts';
 import { hostAndPort } from '../../common/net/address.ts';

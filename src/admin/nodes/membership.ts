@@ -1,4 +1,5 @@
 /** Takes a node out of the quorum and the registrations. Each step may be repeated. */
+import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { unregisterBrokerRequest, unregisterBrokerResponse } from '../../../protocol/schema/64-unregister-broker.ts';
 import { removeRaftVoterRequest, removeRaftVoterResponse } from '../../../protocol/schema/81-remove-raft-voter.ts';
@@ -6,8 +7,9 @@ import {
   unregisterControllerRequest,
   unregisterControllerResponse,
 } from '../../../protocol/schema/94-unregister-controller.ts';
+import { ZERO_UUID } from '../../../protocol/wire/uuid-text.ts';
 import type { Cluster } from '../../client/cluster.ts';
-import { ConfigResourceType, describeConfigs } from '../../client/configs.ts';
+import { describeConfigs } from '../../client/configs.ts';
 import { throwIfFailed } from '../../client/errors.ts';
 import { describeBrokers } from '../health/cluster-health.ts';
 import { quorumOf, replicaOf } from '../health/controllers.ts';
@@ -17,8 +19,6 @@ const UNREGISTER_BROKER = [unregisterBrokerRequest, unregisterBrokerResponse] as
 const REMOVE_VOTER = [removeRaftVoterRequest, removeRaftVoterResponse] as const;
 const UNREGISTER_CONTROLLER = [unregisterControllerRequest, unregisterControllerResponse] as const;
 
-/** The zero uuid. The quorum does not know the directories of static voters. */
-const NO_DIRECTORY = 'AAAAAAAAAAAAAAAAAAAAAA';
 const AUTO_VOTERS = 'samsa.auto.voters';
 
 export interface Membership {
@@ -47,7 +47,7 @@ export function membershipOf(cluster: Cluster, id: number): Promise<Membership> 
     return {
       isBroker: brokers.some(({ brokerId }) => brokerId === id),
       isRunning: runs(id),
-      vote: directoryId === undefined ? null : { directoryId, isStatic: directoryId === NO_DIRECTORY },
+      vote: directoryId === undefined ? null : { directoryId, isStatic: directoryId === ZERO_UUID },
       otherVoters: others.length,
       otherRunningVoters: others.filter(({ nodeId }) => runs(nodeId)).length,
     };

@@ -1,9 +1,9 @@
 /** `samsa cluster remove` without its output. Each step begins with what the cluster says, so it can be repeated (ADR 0057). */
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
+import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { throwIfFailed } from '../../client/errors.ts';
 import { describeLogDirs } from '../../client/log-dirs.ts';
-import { partitionName } from '../../client/offsets.ts';
 import { sleep } from '../../common/async/sleep.ts';
 import { type Preview, planAndMove, type RunOptions } from '../balance.ts';
 import type { Plan } from '../balancer/layout.ts';

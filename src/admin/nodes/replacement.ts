@@ -3,10 +3,10 @@
  * with what the cluster says, so it can be repeated.
  */
 import { KafkaError } from '../../../protocol/errors.ts';
+import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { Address } from '../../client/client-config.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { describeLogDirs } from '../../client/log-dirs.ts';
-import { partitionName } from '../../client/offsets.ts';
 import { sleep } from '../../common/async/sleep.ts';
 import type { RunOptions } from '../balance.ts';
 import type { PartitionLayout } from '../balancer/layout.ts';

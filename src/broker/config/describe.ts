@@ -1,5 +1,6 @@
 /** DescribeConfigs: every key with its value, the source of the value, and its synonyms. */
 
+import { ConfigSource } from '../../../protocol/constants.ts';
 import { brokerSynonyms, listenerBaseName } from '../../common/config/broker-synonyms.ts';
 import { brokerKeys } from '../../common/config/catalogue/broker.ts';
 import { CONFIG_TYPE_CODE, type ConfigKey } from '../../common/config/catalogue/key.ts';
@@ -13,19 +14,6 @@ import { clientMetricsCatalogue } from './client-metrics-config.ts';
 import { groupDefault, groupKeys, groupSynonym } from './group-config.ts';
 import { isStoredDefault } from './tiered-storage.ts';
 import { brokerDefault } from './topic-config.ts';
-
-/** Codes for the source of a value (`DescribeConfigsResponse.ConfigSource`). */
-export const ConfigSource = {
-  UNKNOWN: 0,
-  TOPIC_CONFIG: 1,
-  DYNAMIC_BROKER_CONFIG: 2,
-  DYNAMIC_DEFAULT_BROKER_CONFIG: 3,
-  STATIC_BROKER_CONFIG: 4,
-  DEFAULT_CONFIG: 5,
-  DYNAMIC_BROKER_LOGGER_CONFIG: 6,
-  CLIENT_METRICS_CONFIG: 7,
-  GROUP_CONFIG: 8,
-} as const;
 
 export interface ConfigSynonym {
   readonly name: string;

@@ -6,9 +6,6 @@ import { KafkaError } from '../../../protocol/errors.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import type { Change, TopicImage } from '../metadata/image/image.ts';
 
-/** The key types of FindCoordinator. */
-export const KeyType = { GROUP: 0, TRANSACTION: 1, SHARE: 2 } as const;
-
 /** How the topic behind a kind of coordinator is created on first use. */
 export interface CoordinatorTopic {
   readonly name: string;

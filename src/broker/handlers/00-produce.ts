@@ -6,6 +6,7 @@
 import { AclOperation } from '../../../protocol/acls.ts';
 import { ErrorCode, type ErrorName, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import { BATCH_HEADER_BYTES, LOG_OVERHEAD_BYTES } from '../../../protocol/records/batch.ts';
+import { LENGTH, MAGIC } from '../../../protocol/records/layout.ts';
 import { produceRequest, produceResponse } from '../../../protocol/schema/00-produce.ts';
 import type { Decoded, Encodable } from '../../../protocol/schema/table.ts';
 import { SyncPromise } from '../../common/async/sync-promise.ts';
@@ -42,8 +43,6 @@ const ATTRIBUTES_LOW_BYTE = 22;
 
 /** The only client that may write to internal topics, as in Kafka. */
 const ADMIN_CLIENT_ID = '__admin_client';
-const BATCH_LENGTH = 8;
-const MAGIC = 16;
 /** Errors for which Kafka omits the log start offset. Other errors of the log include it. */
 const WITHOUT_LOG_START: ReadonlySet<ErrorName> = new Set<ErrorName>([
   'UNKNOWN_TOPIC_OR_PARTITION',
@@ -313,7 +312,7 @@ class PartitionProduce implements AppendListener, UncommittedAppend {
 /** Checks that depend on the request, not on the log. The log checks the rest of the batch. */
 function checkBatch(records: Buffer, apiVersion: number): void {
   if (records.length < BATCH_HEADER_BYTES) throw new KafkaError('INVALID_RECORD', 'the records are not a record batch');
-  const sizeInBytes = LOG_OVERHEAD_BYTES + records.readInt32BE(BATCH_LENGTH);
+  const sizeInBytes = LOG_OVERHEAD_BYTES + records.readInt32BE(LENGTH);
   if (sizeInBytes >= BATCH_HEADER_BYTES) {
     if (sizeInBytes !== records.length) {
       throw new KafkaError('INVALID_RECORD', 'a produce request must have exactly one record batch for each partition');

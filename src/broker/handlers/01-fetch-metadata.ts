@@ -1,7 +1,8 @@
 /** Fetch on controller listeners: the metadata log for other replicas (KIP-595). */
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { fetchRequest, fetchResponse } from '../../../protocol/schema/01-fetch.ts';
-import { METADATA_TOPIC, METADATA_TOPIC_ID } from '../raft/raft-log.ts';
+import { METADATA_TOPIC } from '../../../protocol/topic-partition.ts';
+import { METADATA_TOPIC_ID } from '../raft/raft-log.ts';
 import { handler } from './handler.ts';
 import { metadataPartition, nodeEndpoints } from './shared/quorum-messages.ts';
 

@@ -1,6 +1,7 @@
 /** Fetch (KIP-74 limits, KIP-98 isolation, KIP-227 sessions, KIP-320 epochs, KIP-516 topic ids, KIP-595 divergence). */
 
 import { AclOperation, topicForbidden } from '../../../protocol/acls.ts';
+import { CONSUMER_REPLICA_ID, IsolationLevel } from '../../../protocol/constants.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { fetchRequest, fetchResponse } from '../../../protocol/schema/01-fetch.ts';
 import type { Decoded, Encodable } from '../../../protocol/schema/table.ts';
@@ -23,8 +24,6 @@ const FIRST_ZSTD_VERSION = 10;
 const FIRST_RACK_VERSION = 11;
 const FIRST_TOPIC_ID_VERSION = 13;
 const FIRST_LEADER_HINT_VERSION = 16;
-const READ_COMMITTED = 1;
-const CONSUMER_REPLICA_ID = -1;
 const PARTITION_BYTES = 60;
 const EMPTY = Buffer.alloc(0);
 
@@ -111,7 +110,7 @@ function replicaIdOf({ replicaId, replicaState }: Request): number {
 
 function isolationOf(request: Request): Isolation {
   if (replicaIdOf(request) !== CONSUMER_REPLICA_ID) return 'logEnd';
-  return request.isolationLevel === READ_COMMITTED ? 'lastStable' : 'highWatermark';
+  return request.isolationLevel === IsolationLevel.READ_COMMITTED ? 'lastStable' : 'highWatermark';
 }
 
 function sessionRequest(request: Request, context: RequestContext, broker: BrokerContext) {

@@ -1,29 +1,33 @@
 /** ListOffsets (KIP-79, KIP-207, KIP-734 max timestamp, KIP-405 and KIP-1005 tiered offsets). */
 
 import { AclOperation } from '../../../protocol/acls.ts';
+import {
+  CONSUMER_REPLICA_ID,
+  EARLIEST_LOCAL_TIMESTAMP,
+  EARLIEST_PENDING_UPLOAD_TIMESTAMP,
+  EARLIEST_TIMESTAMP,
+  IsolationLevel,
+  LATEST_TIERED_TIMESTAMP,
+  LATEST_TIMESTAMP,
+  MAX_TIMESTAMP,
+} from '../../../protocol/constants.ts';
 import { ErrorCode, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import { listOffsetsRequest, listOffsetsResponse } from '../../../protocol/schema/02-list-offsets.ts';
 import type { Decoded, Encodable } from '../../../protocol/schema/table.ts';
+import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { Isolation } from '../log/log.ts';
 import type { Partition } from '../replication/partition.ts';
 import { checkTopicAccess } from './access/access.ts';
 import { handler } from './handler.ts';
 
-const LATEST = -1;
-const EARLIEST = -2;
-const MAX_TIMESTAMP = -3;
-const EARLIEST_LOCAL = -4;
-const LATEST_TIERED = -5;
-const EARLIEST_PENDING_UPLOAD = -6;
 const FIRST_VERSION_WITH_EPOCH = 4;
 const FIRST_NOT_AVAILABLE_VERSION = 5;
-const CONSUMER_REPLICA_ID = -1;
 /** The version in which each special timestamp was added. */
 const FIRST_VERSION: ReadonlyMap<number, number> = new Map([
   [MAX_TIMESTAMP, 7],
-  [EARLIEST_LOCAL, 8],
-  [LATEST_TIERED, 9],
-  [EARLIEST_PENDING_UPLOAD, 11],
+  [EARLIEST_LOCAL_TIMESTAMP, 8],
+  [LATEST_TIERED_TIMESTAMP, 9],
+  [EARLIEST_PENDING_UPLOAD_TIMESTAMP, 11],
 ]);
 
 type PartitionResponse = NonNullable<
@@ -57,7 +61,7 @@ export const listOffsets = handler({
           onePerPartition(partitions).map(
             async ({ partitionIndex, currentLeaderEpoch, timestamp }): Promise<PartitionResponse> => {
               try {
-                if (duplicates.has(`${name}-${partitionIndex}`)) {
+                if (duplicates.has(partitionName({ topic: name, partition: partitionIndex }))) {
                   throw new KafkaError('INVALID_REQUEST', `the request contains ${name}-${partitionIndex} twice`);
                 }
                 checkTopicAccess(broker, context, AclOperation.DESCRIBE, name);
@@ -65,7 +69,7 @@ export const listOffsets = handler({
                 partition.checkLeader(currentLeaderEpoch);
                 if (
                   context.apiVersion < (FIRST_VERSION.get(Number(timestamp)) ?? 0) ||
-                  timestamp < EARLIEST_PENDING_UPLOAD
+                  timestamp < EARLIEST_PENDING_UPLOAD_TIMESTAMP
                 ) {
                   throw new KafkaError(
                     'UNSUPPORTED_VERSION',
@@ -121,7 +125,7 @@ function duplicatePartitions(
   const twice = new Set<string>();
   for (const { name, partitions } of topics) {
     for (const { partitionIndex } of partitions) {
-      const key = `${name}-${partitionIndex}`;
+      const key = partitionName({ topic: name, partition: partitionIndex });
       if (seen.has(key)) twice.add(key);
       seen.add(key);
     }
@@ -132,7 +136,7 @@ function duplicatePartitions(
 /** Followers need the log's end. */
 function isolationOf({ replicaId, isolationLevel }: Decoded<typeof listOffsetsRequest>): Isolation {
   if (replicaId !== CONSUMER_REPLICA_ID) return 'logEnd';
-  return isolationLevel === 1 ? 'lastStable' : 'highWatermark';
+  return isolationLevel === IsolationLevel.READ_COMMITTED ? 'lastStable' : 'highWatermark';
 }
 
 async function lookUp(partition: Partition, timestamp: bigint, isolation: Isolation): Promise<typeof NOT_FOUND> {
@@ -140,16 +144,16 @@ async function lookUp(partition: Partition, timestamp: bigint, isolation: Isolat
   const at = (offset: number) => ({ offset, timestamp: -1n, leaderEpoch: log.epochForOffset(offset) ?? -1 });
   const highestTiered = (): number => log.tiered.remote?.highestOffset ?? -1;
   switch (Number(timestamp)) {
-    case LATEST:
+    case LATEST_TIMESTAMP:
       if (isolation !== 'logEnd') partition.leader.checkEpochCommitted();
       return { offset: partition.endOffset(isolation), timestamp: -1n, leaderEpoch: partition.leaderEpoch };
-    case EARLIEST:
+    case EARLIEST_TIMESTAMP:
       return at(log.logStartOffset);
-    case EARLIEST_LOCAL:
+    case EARLIEST_LOCAL_TIMESTAMP:
       return at(log.localStartOffset);
-    case LATEST_TIERED:
+    case LATEST_TIERED_TIMESTAMP:
       return at(highestTiered());
-    case EARLIEST_PENDING_UPLOAD: {
+    case EARLIEST_PENDING_UPLOAD_TIMESTAMP: {
       // The metadata of the segments in the store may not be loaded yet.
       const isUnknown = highestTiered() < 0 && log.logStartOffset < log.localStartOffset;
       if (log.config.tiering === null || isUnknown) return NOT_FOUND;

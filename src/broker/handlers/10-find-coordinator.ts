@@ -4,9 +4,9 @@
  */
 
 import { AclOperation, clusterForbidden, groupForbidden } from '../../../protocol/acls.ts';
+import { CoordinatorType } from '../../../protocol/constants.ts';
 import { ErrorCode, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import { findCoordinatorRequest, findCoordinatorResponse } from '../../../protocol/schema/10-find-coordinator.ts';
-import { KeyType } from '../coordinator/coordinators.ts';
 import { coordinatorKey, parseCoordinatorKey } from '../coordinator/share/coordinator-key.ts';
 import { checkTransactionalIdAccess, mayActAsNode, mayDoToGroup } from './access/access.ts';
 import type { BrokerContext } from './context.ts';
@@ -23,7 +23,7 @@ export const findCoordinator = handler({
   pieces: [{ entries: ['coordinatorKeys'], responses: ['coordinators'] }],
 
   async handle(request, context, broker) {
-    const isOfNodes = request.keyType === KeyType.SHARE && context.apiVersion >= FIRST_SHARE_VERSION;
+    const isOfNodes = request.keyType === CoordinatorType.SHARE && context.apiVersion >= FIRST_SHARE_VERSION;
     if (isOfNodes && !mayActAsNode(broker, context)) throw clusterForbidden();
     // As for Metadata: the answer must not be older than the end of earlier requests.
     if (!(await context.responseTurn())) return null;
@@ -47,13 +47,14 @@ export const findCoordinator = handler({
 async function find(keyType: number, key: string, context: RequestContext, broker: BrokerContext) {
   const { listenerName } = context;
   try {
-    if (keyType === KeyType.GROUP && !mayDoToGroup(broker, context, AclOperation.DESCRIBE, key)) {
+    if (keyType === CoordinatorType.GROUP && !mayDoToGroup(broker, context, AclOperation.DESCRIBE, key)) {
       throw groupForbidden(key);
     }
-    if (keyType === KeyType.TRANSACTION) checkTransactionalIdAccess(broker, context, AclOperation.DESCRIBE, key);
+    if (keyType === CoordinatorType.TRANSACTION)
+      checkTransactionalIdAccess(broker, context, AclOperation.DESCRIBE, key);
     const found = broker.coordinators.ofKeyType(keyType);
     if (found === undefined) throw new KafkaError('INVALID_REQUEST', `there are no coordinators of type ${keyType}`);
-    const canonical = keyType === KeyType.SHARE ? shareKey(key, context) : key;
+    const canonical = keyType === CoordinatorType.SHARE ? shareKey(key, context) : key;
     const { topic, coordinator } = found;
     await broker.topics.ensureInternal(topic.name);
     const partition = broker.image().topicsByName.get(topic.name)?.partitions.get(coordinator.partitionFor(canonical));

@@ -3,6 +3,7 @@
 import { AclOperation } from '../../../protocol/acls.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { createTopicsRequest, createTopicsResponse } from '../../../protocol/schema/19-create-topics.ts';
+import { METADATA_TOPIC } from '../../../protocol/topic-partition.ts';
 import { ZERO_UUID } from '../../../protocol/wire/uuid-text.ts';
 import { createTopics as decide } from '../metadata/control/topic-control.ts';
 import { mayDoToCluster, mayDoToTopic } from './access/access.ts';
@@ -27,7 +28,7 @@ export const createTopics = handler({
     for (const { name } of request.topics) times.set(name, (times.get(name) ?? 0) + 1);
     const refusal = (name: string): KafkaError | undefined => {
       if (times.get(name) !== 1) return new KafkaError('INVALID_REQUEST', 'Duplicate topic name.');
-      if (name === '__cluster_metadata') {
+      if (name === METADATA_TOPIC) {
         return new KafkaError('INVALID_REQUEST', `Creation of internal topic ${name} is prohibited.`);
       }
       if (mayCreateAll || mayDoToTopic(broker, context, AclOperation.CREATE, name)) return undefined;

@@ -3,8 +3,8 @@
 import { AclOperation } from '../../../protocol/acls.ts';
 import { ErrorCode, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import { deleteRecordsRequest, deleteRecordsResponse } from '../../../protocol/schema/21-delete-records.ts';
+import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import { isInternalTopic, REMOTE_METADATA_TOPIC } from '../../common/config/system-topics.ts';
-import type { TopicPartition } from '../log/log.ts';
 import type { Partition } from '../replication/partition.ts';
 import { checkTopicAccess } from './access/access.ts';
 import type { BrokerContext } from './context.ts';

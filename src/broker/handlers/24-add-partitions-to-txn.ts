@@ -10,6 +10,7 @@ import {
   addPartitionsToTxnResponse,
 } from '../../../protocol/schema/24-add-partitions-to-txn.ts';
 import type { Decoded } from '../../../protocol/schema/table.ts';
+import { partitionName } from '../../../protocol/topic-partition.ts';
 import { isInternalTopic } from '../../common/config/system-topics.ts';
 import type { PartitionsRequest } from '../coordinator/transaction/requests.ts';
 import { checkTransactionalIdAccess, mayActAsNode, mayDoToTopic } from './access/access.ts';
@@ -74,13 +75,13 @@ async function response(
   );
   for (const { topic, partition } of partitions) {
     const refusal = refusalOf(topic, partition, context, broker);
-    if (refusal !== undefined) refusals.set(`${topic}-${partition}`, refusal);
+    if (refusal !== undefined) refusals.set(partitionName({ topic, partition }), refusal);
   }
   if (refusals.size > 0) {
     return results(
       topics,
       apiVersion,
-      (topic, partition) => refusals.get(`${topic}-${partition}`) ?? 'OPERATION_NOT_ATTEMPTED',
+      (topic, partition) => refusals.get(partitionName({ topic, partition })) ?? 'OPERATION_NOT_ATTEMPTED',
     );
   }
   const request: PartitionsRequest = { ...producer, partitions };

@@ -8,8 +8,8 @@ import { ErrorCode, KafkaError, toKafkaError } from '../../../protocol/errors.ts
 import { buildEndTxnMarker } from '../../../protocol/records/control.ts';
 import { writeTxnMarkersRequest, writeTxnMarkersResponse } from '../../../protocol/schema/27-write-txn-markers.ts';
 import type { Decoded } from '../../../protocol/schema/table.ts';
+import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import { GROUP_METADATA_TOPIC } from '../../common/config/system-topics.ts';
-import type { TopicPartition } from '../log/log.ts';
 import { mayActAsNode, mayDoToCluster } from './access/access.ts';
 import type { BrokerContext } from './context.ts';
 import { handler } from './handler.ts';

@@ -1,14 +1,14 @@
 /** DescribeConfigs (KIP-133, KIP-226 synonyms, KIP-412 loggers, KIP-714 client metrics, KIP-848 groups). */
 
 import { AclOperation } from '../../../protocol/acls.ts';
+import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { describeConfigsRequest, describeConfigsResponse } from '../../../protocol/schema/32-describe-configs.ts';
-import { ConfigResource } from '../metadata/image/image.ts';
 import { checkConfigAccess } from './access/access.ts';
 import { handler } from './handler.ts';
 import { describeResources } from './shared/described-resources.ts';
 
-const TYPES: ReadonlySet<number> = new Set(Object.values(ConfigResource));
+const TYPES: ReadonlySet<number> = new Set(Object.values(ConfigResourceType));
 
 export const describeConfigs = handler({
   request: describeConfigsRequest,
@@ -24,7 +24,7 @@ export const describeConfigs = handler({
     const describe = (resourceType: number, resourceName: string, keys: readonly string[]) => {
       checkConfigAccess(broker, context, AclOperation.DESCRIBE_CONFIGS, resourceType, resourceName);
       const configs = broker.describeConfigs(resourceType, resourceName);
-      const isOfThisBroker = resourceType === ConfigResource.BROKER && resourceName !== '';
+      const isOfThisBroker = resourceType === ConfigResourceType.BROKER && resourceName !== '';
       const reports = isOfThisBroker ? broker.describeReports(keys) : [];
       return reports.length === 0 ? configs : [...configs, ...reports];
     };

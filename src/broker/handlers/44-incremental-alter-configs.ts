@@ -1,10 +1,10 @@
 /** IncrementalAlterConfigs (KIP-339): SET, DELETE, APPEND and SUBTRACT. Loggers (KIP-412) support SET and DELETE. */
+import { AlterConfigOp } from '../../../protocol/constants.ts';
 import {
   incrementalAlterConfigsRequest,
   incrementalAlterConfigsResponse,
 } from '../../../protocol/schema/44-incremental-alter-configs.ts';
 import { incrementalAlterConfigs as decide } from '../metadata/control/config-control.ts';
-import { AlterConfigOp } from '../metadata/controller-requests.ts';
 import { handler } from './handler.ts';
 import { alteredByController, alterResources, failedResources } from './shared/config-alterations.ts';
 import { alterLoggers } from './shared/logger-levels.ts';

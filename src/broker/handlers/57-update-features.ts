@@ -1,7 +1,7 @@
 /** UpdateFeatures (KIP-584, KIP-778): applies all updates or none. */
+import { UpgradeType } from '../../../protocol/constants.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { updateFeaturesRequest, updateFeaturesResponse } from '../../../protocol/schema/57-update-features.ts';
-import { UpgradeType } from '../metadata/control/feature-control.ts';
 import { handler } from './handler.ts';
 
 export const updateFeatures = handler({

@@ -1,7 +1,7 @@
 /** FetchSnapshot (KIP-630): a part of a snapshot, for a replica that is behind the log's start. */
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { fetchSnapshotRequest, fetchSnapshotResponse } from '../../../protocol/schema/59-fetch-snapshot.ts';
-import { METADATA_TOPIC } from '../raft/raft-log.ts';
+import { METADATA_TOPIC } from '../../../protocol/topic-partition.ts';
 import { handler } from './handler.ts';
 import { metadataPartition, nodeEndpoints } from './shared/quorum-messages.ts';
 

@@ -4,6 +4,7 @@
  */
 
 import { AclOperation, clusterForbidden } from '../../../protocol/acls.ts';
+import { EndpointType } from '../../../protocol/constants.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { describeClusterRequest, describeClusterResponse } from '../../../protocol/schema/60-describe-cluster.ts';
 import { mayDoToCluster } from './access/access.ts';
@@ -12,7 +13,6 @@ import type { BrokerContext } from './context.ts';
 import { handler } from './handler.ts';
 import type { RequestContext } from './request-context.ts';
 
-const EndpointType = { BROKER: 1, CONTROLLER: 2 } as const;
 const FIRST_VERSION_WITH_TYPES = 1;
 
 export const describeCluster = handler({

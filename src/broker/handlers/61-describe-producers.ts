@@ -3,7 +3,8 @@
 import { AclOperation } from '../../../protocol/acls.ts';
 import { ErrorCode, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import { describeProducersRequest, describeProducersResponse } from '../../../protocol/schema/61-describe-producers.ts';
-import type { Log, TopicPartition } from '../log/log.ts';
+import type { TopicPartition } from '../../../protocol/topic-partition.ts';
+import type { Log } from '../log/log.ts';
 import { invalidTopicName } from '../metadata/control/topic-names.ts';
 import { checkTopicAccess } from './access/access.ts';
 import type { BrokerContext } from './context.ts';

@@ -1,12 +1,12 @@
 /** DescribeTransactions (KIP-664). */
 
 import { AclOperation } from '../../../protocol/acls.ts';
-import { byTopic } from '../../../protocol/by-topic.ts';
 import { ErrorCode, toKafkaError } from '../../../protocol/errors.ts';
 import {
   describeTransactionsRequest,
   describeTransactionsResponse,
 } from '../../../protocol/schema/65-describe-transactions.ts';
+import { byTopic } from '../../../protocol/topic-partition.ts';
 import { checkTransactionalIdAccess, mayDoToTopic } from './access/access.ts';
 import type { BrokerContext } from './context.ts';
 import { handler } from './handler.ts';

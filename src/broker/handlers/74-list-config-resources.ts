@@ -1,15 +1,16 @@
 /** ListConfigResources (KIP-714, KIP-1142): the resources that have or can have configs. */
+import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import {
   listConfigResourcesRequest,
   listConfigResourcesResponse,
 } from '../../../protocol/schema/74-list-config-resources.ts';
-import { ConfigResource, configResource } from '../metadata/image/image.ts';
+import { configResource } from '../metadata/image/image.ts';
 import type { BrokerContext } from './context.ts';
 import { handler } from './handler.ts';
 import type { RequestContext } from './request-context.ts';
 
-const ALL_TYPES: readonly number[] = Object.values(ConfigResource);
+const ALL_TYPES: readonly number[] = Object.values(ConfigResourceType);
 
 export const listConfigResources = handler({
   request: listConfigResourcesRequest,
@@ -17,7 +18,7 @@ export const listConfigResources = handler({
   access: { cluster: 'DESCRIBE_CONFIGS' },
 
   handle({ resourceTypes }, context, broker) {
-    const served = context.apiVersion === 0 ? [ConfigResource.CLIENT_METRICS] : ALL_TYPES;
+    const served = context.apiVersion === 0 ? [ConfigResourceType.CLIENT_METRICS] : ALL_TYPES;
     const unknown = resourceTypes.find((type) => !served.includes(type));
     if (unknown !== undefined) {
       throw new KafkaError('UNSUPPORTED_VERSION', `resources of type ${unknown} are not listed`);
@@ -36,10 +37,10 @@ export const listConfigResources = handler({
 
 function names(wanted: number, { listenerName }: RequestContext, broker: BrokerContext): string[] {
   switch (wanted) {
-    case ConfigResource.TOPIC:
+    case ConfigResourceType.TOPIC:
       return [...broker.image().topicsByName.keys()];
-    case ConfigResource.BROKER:
-    case ConfigResource.BROKER_LOGGER:
+    case ConfigResourceType.BROKER:
+    case ConfigResourceType.BROKER_LOGGER:
       return broker.liveBrokers(listenerName).map(({ nodeId }) => String(nodeId));
     default:
       return [...broker.image().configsByResource.keys()]

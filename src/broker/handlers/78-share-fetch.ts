@@ -2,20 +2,14 @@
  * ShareFetch (KIP-932; version 2 has acquire modes, KIP-1206, and renews locks, KIP-1222). Acknowledgements are stored
  * first, so that the fetch can use the room that they make.
  */
+import { FINAL_EPOCH, INITIAL_EPOCH, ShareAcquireMode } from '../../../protocol/constants.ts';
 import { KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import { shareFetchRequest, shareFetchResponse } from '../../../protocol/schema/78-share-fetch.ts';
 import type { Decoded, Encodable } from '../../../protocol/schema/table.ts';
 import type { Acquisition } from '../share/acquisition.ts';
 import { ShareFetch } from '../share/share-fetch.ts';
 import type { SharePartition } from '../share/share-partition.ts';
-import {
-  CLOSING_EPOCH,
-  OPENING_EPOCH,
-  partitionKey,
-  type SessionPartition,
-  type ShareMember,
-  type ShareSession,
-} from '../share/share-sessions.ts';
+import { partitionKey, type SessionPartition, type ShareMember, type ShareSession } from '../share/share-sessions.ts';
 import type { BrokerContext } from './context.ts';
 import { handler } from './handler.ts';
 import { poolClientOf, type RequestContext } from './request-context.ts';
@@ -32,8 +26,6 @@ import {
   requestedPartitions,
 } from './shared/share-requests.ts';
 
-const BATCH_OPTIMIZED = 0;
-const RECORD_LIMIT = 1;
 const EMPTY = Buffer.alloc(0);
 
 type Request = Decoded<typeof shareFetchRequest>;
@@ -55,7 +47,7 @@ export const shareFetch = handler({
     const deadlineMs = broker.clock.monotonic() + waitMs;
     const requested = requestedPartitions(request);
     const hasAcknowledgements = requested.some(({ batches }) => batches.length > 0);
-    if (epoch === OPENING_EPOCH && hasAcknowledgements) {
+    if (epoch === INITIAL_EPOCH && hasAcknowledgements) {
       throw new KafkaError('INVALID_REQUEST', 'a request that opens a share session cannot acknowledge records');
     }
     let session: ShareSession;
@@ -70,7 +62,7 @@ export const shareFetch = handler({
     const acknowledged = hasAcknowledgements
       ? await acknowledgeAll(requested, { isRenewAck, ...member }, context, broker)
       : [];
-    if (epoch === CLOSING_EPOCH) broker.shares.sessions.close(session, true);
+    if (epoch === FINAL_EPOCH) broker.shares.sessions.close(session, true);
     // A later request of the session does not wait for this one.
     const limits = { deadlineMs: session.epoch === nextEpoch ? deadlineMs : 0, ...request };
     const fetched = session.isOpen && !isRenewAck ? await fetchAll(session, limits, context, broker) : undefined;
@@ -86,7 +78,7 @@ function checkLimits({ isRenewAck, maxBytes, minBytes, maxRecords, maxWaitMs, sh
   if (isRenewAck && [maxBytes, minBytes, maxRecords, maxWaitMs].some((limit) => limit !== 0)) {
     throw new KafkaError('INVALID_REQUEST', 'with IsRenewAck, MaxBytes, MinBytes, MaxRecords and MaxWaitMs must be 0');
   }
-  if (shareAcquireMode !== BATCH_OPTIMIZED && shareAcquireMode !== RECORD_LIMIT) {
+  if (shareAcquireMode !== ShareAcquireMode.BATCH_OPTIMIZED && shareAcquireMode !== ShareAcquireMode.RECORD_LIMIT) {
     throw new KafkaError('INVALID_REQUEST', `the acquire mode ${shareAcquireMode} is not known`);
   }
 }
@@ -98,7 +90,7 @@ function sessionOf(
   context: RequestContext,
   { shares: { sessions } }: BrokerContext,
 ): ShareSession {
-  if (epoch === OPENING_EPOCH) {
+  if (epoch === INITIAL_EPOCH) {
     const opened = sessions.open(member, poolClientOf(context), (callback) => context.onDisconnect(callback));
     sessions.update(opened, requested, []);
     return opened;
@@ -107,7 +99,7 @@ function sessionOf(
   const forgotten = forgottenTopicsData.flatMap(({ topicId, partitions }) =>
     partitions.map((partition) => ({ topicId, partition })),
   );
-  if (epoch !== CLOSING_EPOCH) sessions.update(session, requested, forgotten);
+  if (epoch !== FINAL_EPOCH) sessions.update(session, requested, forgotten);
   return session;
 }
 
@@ -158,7 +150,7 @@ async function fetchAll(
     memberId: session.memberId,
     maxRecords,
     batchSize,
-    isStrict: request.shareAcquireMode === RECORD_LIMIT,
+    isStrict: request.shareAcquireMode === ShareAcquireMode.RECORD_LIMIT,
     deadlineMs,
     minBytes,
     maxBytes: Math.min(maxBytes, broker.config.fetchMaxBytes, context.quota?.maxFetchBytes ?? maxBytes),

@@ -1,7 +1,7 @@
 /** ShareAcknowledge (KIP-932; version 2 renews locks, KIP-1222). */
+import { FINAL_EPOCH, INITIAL_EPOCH } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { shareAcknowledgeRequest, shareAcknowledgeResponse } from '../../../protocol/schema/79-share-acknowledge.ts';
-import { CLOSING_EPOCH, OPENING_EPOCH } from '../share/share-sessions.ts';
 import { handler } from './handler.ts';
 import { nodeEndpointsOf } from './shared/leader-hint.ts';
 import { acknowledgeAll, byTopicId, errorFields, memberOf, requestedPartitions } from './shared/share-requests.ts';
@@ -15,12 +15,12 @@ export const shareAcknowledge = handler({
     const { shareSessionEpoch: epoch, isRenewAck } = request;
     const { shares } = broker;
     const member = memberOf(request, broker);
-    if (epoch === OPENING_EPOCH) {
+    if (epoch === INITIAL_EPOCH) {
       throw new KafkaError('INVALID_SHARE_SESSION_EPOCH', 'only ShareFetch opens a share session');
     }
     const session = shares.sessions.resume(member, epoch);
     const results = await acknowledgeAll(requestedPartitions(request), { isRenewAck, ...member }, context, broker);
-    if (epoch === CLOSING_EPOCH) shares.sessions.close(session, true);
+    if (epoch === FINAL_EPOCH) shares.sessions.close(session, true);
     const responses = byTopicId(
       results.map((each) => [
         each.topicId,

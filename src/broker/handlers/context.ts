@@ -1,5 +1,6 @@
 import type { KafkaError } from '../../../protocol/errors.ts';
 import type { Decoded, Encodable, ListenerType, Message } from '../../../protocol/schema/table.ts';
+import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { MessagePart } from '../../../protocol/wire/message-part.ts';
 import type { Scheduler } from '../../common/async/scheduler.ts';
 import type { BufferPool } from '../../common/collections/buffer-pool.ts';
@@ -100,7 +101,7 @@ export interface SharePosition {
 /** Resolves with a position or an error for each partition. */
 export type SharePositions = (
   groupId: string,
-  partitions: readonly { readonly topic: string; readonly partition: number }[],
+  partitions: readonly TopicPartition[],
 ) => Promise<(SharePosition | KafkaError)[]>;
 
 export interface FailedCreation {

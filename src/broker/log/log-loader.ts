@@ -4,18 +4,13 @@
  * last valid one, and indexes, leader epochs and producer state are rebuilt. Kafka's `LogLoader`.
  */
 import { KafkaError } from '../../../protocol/errors.ts';
+import { partitionName } from '../../../protocol/topic-partition.ts';
 import { ascending, OrderedMap } from '../../common/collections/ordered-map.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import { ProducerState } from './appends/producer-state.ts';
 import { completeSwap } from './compaction/complete-swap.ts';
 import { parseEpochs } from './directories/checkpoint-file.ts';
-import {
-  LEADER_EPOCH_CHECKPOINT,
-  logDirectoryName,
-  offsetOfFile,
-  offsetOfKept,
-  segmentFileName,
-} from './directories/file-names.ts';
+import { LEADER_EPOCH_CHECKPOINT, offsetOfFile, offsetOfKept, segmentFileName } from './directories/file-names.ts';
 import { LeaderEpochs } from './leader-epochs.ts';
 import { DEFAULT_PRODUCER_ID_EXPIRATION_MS, type LogOptions } from './log-options.ts';
 import { type DamageAt, findDamage, isTornEnd, type KeptBytes, keepBytes, takeOut } from './recovery/damage.ts';
@@ -83,7 +78,7 @@ class LogLoader {
       files: options.openFiles ?? new OpenFiles(Number.POSITIVE_INFINITY),
       directory: options.directory,
     };
-    this.#logger = isNew ? logger : logger.child({ log: logDirectoryName(topicPartition) });
+    this.#logger = isNew ? logger : logger.child({ log: partitionName(topicPartition) });
     this.#producers = new ProducerState(topicPartition);
   }
 

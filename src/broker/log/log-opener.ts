@@ -1,17 +1,13 @@
 /** Opens a broker's logs with their shared resources: memory, open files, indexes, and the speed of each disk. */
 import { KafkaError } from '../../../protocol/errors.ts';
+import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import { isOfFileSystem } from '../../common/platform/files/file-system.ts';
 import { RepeatedWarnings } from '../../common/platform/logging/repeated-warnings.ts';
 import type { Random } from '../../common/platform/random.ts';
 import type { Executor } from '../../common/platform/workers/executor.ts';
 import { DiskWrites } from './appends/disk-writes.ts';
 import type { OffsetEntry } from './directories/checkpoint-file.ts';
-import {
-  formatPartitionMetadata,
-  logDirectoryName,
-  PARTITION_METADATA,
-  type TopicPartition,
-} from './directories/file-names.ts';
+import { formatPartitionMetadata, PARTITION_METADATA } from './directories/file-names.ts';
 import type { LogDirectory } from './directories/log-directory.ts';
 import { contentOf } from './directories/log-files.ts';
 import type { LogManagerOptions } from './directories/log-manager-options.ts';
@@ -151,7 +147,7 @@ export class LogOpener {
 }
 
 export function pathOf(tp: TopicPartition, home: LogDirectory): string {
-  return `${home.path}/${logDirectoryName(tp)}`;
+  return `${home.path}/${partitionName(tp)}`;
 }
 
 export function recoveryPoints(logs: readonly Log[]): OffsetEntry[] {

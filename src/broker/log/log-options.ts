@@ -1,4 +1,5 @@
 import type { KafkaError } from '../../../protocol/errors.ts';
+import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { FileSystem } from '../../common/platform/files/file-system.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
@@ -6,7 +7,6 @@ import type { Random } from '../../common/platform/random.ts';
 import type { Executor } from '../../common/platform/workers/executor.ts';
 import type { DiskWrites } from './appends/disk-writes.ts';
 import type { DiskSpace } from './directories/disk-space.ts';
-import type { TopicPartition } from './directories/file-names.ts';
 import type { LogConfig } from './log-config.ts';
 import type { IndexCache } from './segments/index-cache.ts';
 import type { OpenFiles } from './segments/open-files.ts';

@@ -5,6 +5,7 @@
 import { setMaxListeners } from 'node:events';
 import { dirname } from 'node:path';
 import { type ErrorName, KafkaError } from '../../../protocol/errors.ts';
+import { partitionName } from '../../../protocol/topic-partition.ts';
 import { Mutex } from '../../common/async/mutex.ts';
 import type { OrderedMap, ReadonlyOrderedMap } from '../../common/collections/ordered-map.ts';
 import type { WriteBatch } from '../../common/platform/files/write-batch.ts';
@@ -65,7 +66,7 @@ export class LogState {
   constructor(options: LogOptions, loaded: LoadedLog) {
     const { storage } = loaded;
     const { topic, partition } = options.topicPartition;
-    this.name = `${topic}-${partition}`;
+    this.name = partitionName({ topic, partition });
     this.#options = options;
     const isTopicIdSynced = options.wasCleanlyClosed === true && options.isNew !== true;
     this.metadataFile = new PartitionMetadataFile(storage, options.topicId, isTopicIdSynced);

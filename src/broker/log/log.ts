@@ -3,6 +3,7 @@
  * never moves its high watermark itself and knows nothing of requests. Kafka's `UnifiedLog`.
  */
 
+import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { WriteBatch } from '../../common/platform/files/write-batch.ts';
 import {
   Appender,
@@ -18,7 +19,6 @@ import { mayNeedPreparation, Preparation } from './appends/preparation.ts';
 import type { ProducerState } from './appends/producer-state.ts';
 import { CompactableLog } from './compaction/compactable-log.ts';
 import type { DiskSpace } from './directories/disk-space.ts';
-import type { TopicPartition } from './directories/file-names.ts';
 import type { FetchData, ReadLimits } from './fetch-data.ts';
 import type { LogConfig } from './log-config.ts';
 import { type LoadedLog, loadLog } from './log-loader.ts';
@@ -33,7 +33,6 @@ import { WorkQueue } from './work-queue.ts';
 export type { AppendInfo, AppendListener, AppendOrigin } from './appends/appender.ts';
 export type { TransactionRules } from './appends/producer-checks.ts';
 export type { TransactionalBatch, Verification, VerificationListener } from './appends/verification.ts';
-export type { TopicPartition } from './directories/file-names.ts';
 export type { FetchData, Isolation, ReadLimits } from './fetch-data.ts';
 export type { LogOptions } from './log-options.ts';
 export type { OffsetAtTimestamp } from './log-reader.ts';

@@ -38,9 +38,6 @@ export interface CreatablePartitions {
   readonly assignments: readonly { readonly brokerIds: readonly number[] }[] | null;
 }
 
-/** Kafka's codes in IncrementalAlterConfigs. */
-export const AlterConfigOp = { SET: 0, DELETE: 1, APPEND: 2, SUBTRACT: 3 } as const;
-
 export interface AlterConfigsResource {
   readonly resourceType: number;
   readonly resourceName: string;

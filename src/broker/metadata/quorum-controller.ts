@@ -4,6 +4,7 @@
  * event loop, so each decision sees the result of all earlier ones, committed or not. If an append fails, the state is
  * reset to the committed image and the controller stops.
  */
+import { ConfigResourceType, LeaderRecoveryState } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { BackgroundTasks } from '../../common/async/background-tasks.ts';
 import type { Clock } from '../../common/platform/clock.ts';
@@ -37,13 +38,11 @@ import type {
   ControllerRegistrationRequest,
 } from './controller-requests.ts';
 import { METADATA_VERSION, MetadataVersion, supportedFeatures } from './features.ts';
-import { ConfigResource, type Endpoint, type MetadataImage } from './image/image.ts';
+import type { Endpoint, MetadataImage } from './image/image.ts';
 import { ImageBuilder } from './image/image-builder.ts';
 import { decodeRecord, type MetadataRecord } from './image/records.ts';
 import type { MetadataLoader } from './metadata-loader.ts';
 
-/** The recovery state of a partition with a leader that was out of sync. */
-const RECOVERING = 1;
 /**
  * Brokers that have not sent a heartbeat to a new active controller after this time may have ended together with the
  * previous one.
@@ -368,7 +367,7 @@ export class QuorumController implements Controller {
       // With eligible leader replicas, the cluster's minimum must be in the metadata.
       records.push(
         writer.write('ConfigRecord', {
-          resourceType: ConfigResource.BROKER,
+          resourceType: ConfigResourceType.BROKER,
           resourceName: '',
           name: MIN_ISR,
           value: String(this.#options.config.minInsyncReplicas),
@@ -384,5 +383,5 @@ export class QuorumController implements Controller {
 }
 
 function isUncleanElection(record: MetadataRecord): boolean {
-  return record.type === 'PartitionChangeRecord' && record.value.leaderRecoveryState === RECOVERING;
+  return record.type === 'PartitionChangeRecord' && record.value.leaderRecoveryState === LeaderRecoveryState.RECOVERING;
 }

@@ -1,7 +1,7 @@
 /** Applies metadata changes to the broker, in this order: configs, replicas, coordinators. */
+import { ConfigResourceType } from '../../../protocol/constants.ts';
 import type { Coordinators } from '../coordinator/coordinators.ts';
 import {
-  ConfigResource,
   configResource,
   type MetadataDelta,
   type MetadataImage,
@@ -44,7 +44,7 @@ export class BrokerMetadata {
     const { nodeId, onBrokerConfigs, onTopicConfigs } = this.#options;
     // Each topic inherits from the configs of this broker and of all brokers.
     const isOfBroker = changed.some(
-      ({ type, name }) => type === ConfigResource.BROKER && (name === '' || name === String(nodeId)),
+      ({ type, name }) => type === ConfigResourceType.BROKER && (name === '' || name === String(nodeId)),
     );
     if (isOfBroker) {
       onBrokerConfigs();
@@ -52,7 +52,7 @@ export class BrokerMetadata {
       return;
     }
     const topics = changed.flatMap(({ type, name }) =>
-      type === ConfigResource.TOPIC ? (image.topicsByName.get(name) ?? []) : [],
+      type === ConfigResourceType.TOPIC ? (image.topicsByName.get(name) ?? []) : [],
     );
     if (topics.length > 0) onTopicConfigs(topics);
   }

@@ -4,9 +4,11 @@
  * founds a cluster whose voters are all of them, and the others join it.
  */
 import { sameClusterId } from '../../../protocol/cluster-id.ts';
+import { EndpointType } from '../../../protocol/constants.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { describeQuorumRequest, describeQuorumResponse } from '../../../protocol/schema/55-describe-quorum.ts';
 import { describeClusterRequest, describeClusterResponse } from '../../../protocol/schema/60-describe-cluster.ts';
+import { METADATA_TOPIC } from '../../../protocol/topic-partition.ts';
 import type { Address } from '../../client/client-config.ts';
 import type { BrokerLink } from '../../client/connection-pool.ts';
 import { sleep } from '../../common/async/sleep.ts';
@@ -19,14 +21,11 @@ import type { FirstStart } from '../metadata/directories/data-directories.ts';
 import { voterAt } from '../metadata/directories/write-metadata.ts';
 import type { Voters } from '../raft/logged-batch.ts';
 import type { QuorumDescription } from '../raft/messages.ts';
-import { METADATA_TOPIC } from '../raft/raft-log.ts';
 import { NO_DIRECTORY, type ReplicaKey } from '../raft/replica-key.ts';
 import { isVoter } from '../raft/voter-set.ts';
 
 export const DESCRIBE_CLUSTER = [describeClusterRequest, describeClusterResponse] as const;
 const DESCRIBE_QUORUM = [describeQuorumRequest, describeQuorumResponse] as const;
-/** DescribeCluster's `EndpointType` of controllers. */
-export const CONTROLLERS = 2;
 export const RETRY_MS = 500;
 /** Most clusters are started all at once, so the first attempts may fail. */
 const TIMEOUT_MS = 5000;
@@ -154,7 +153,7 @@ async function ask(
   try {
     const link = await connect(at);
     try {
-      const { clusterId } = await link.send(DESCRIBE_CLUSTER, { endpointType: CONTROLLERS });
+      const { clusterId } = await link.send(DESCRIBE_CLUSTER, { endpointType: EndpointType.CONTROLLER });
       const { topics, nodes } = await link.send(DESCRIBE_QUORUM, {
         topics: [{ topicName: METADATA_TOPIC, partitions: [{ partitionIndex: 0 }] }],
       });

@@ -3,6 +3,7 @@
  * It has no topics and serves no clients, and the metadata does not list it as a broker.
  */
 
+import { ConfigResourceType } from '../../../protocol/constants.ts';
 import type { Scheduler } from '../../common/async/scheduler.ts';
 import type { Settings } from '../../common/config/settings.ts';
 import type { MetricFamily } from '../../common/metrics/metric-family.ts';
@@ -10,7 +11,7 @@ import type { BoundListener } from '../../common/net/connection.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import type { Executor } from '../../common/platform/workers/executor.ts';
 import type { Sandbox } from '../../common/platform/workers/sandbox.ts';
-import { ConfigResource, configResource } from '../metadata/image/image.ts';
+import { configResource } from '../metadata/image/image.ts';
 import type { Authorizer } from '../security/authorizer.ts';
 import type { MetadataCredentialsOptions } from '../security/sasl/scram-credentials.ts';
 import type { CertificateExpiry } from './certificate-expiry.ts';
@@ -119,7 +120,7 @@ export class ControllerNode {
 function followCertificates({ ports, parts, tls, sockets }: OpenNode, followers: ConfigFollowers): Promise<void> {
   const { view, nodeConnections } = ports;
   return parts.metadata.addListener(async (_, { configs }) => {
-    if (![...configs.keys()].some((key) => configResource(key).type === ConfigResource.BROKER)) return;
+    if (![...configs.keys()].some((key) => configResource(key).type === ConfigResourceType.BROKER)) return;
     const { settings } = view.current();
     void tls?.reload(settings, (listener, changed) => sockets.updateTls(listener, changed));
     followers.altered(settings);

@@ -1,6 +1,6 @@
+import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import { TRANSACTION_STATE_TOPIC } from '../../common/config/system-topics.ts';
 import type { PartitionWriter } from '../coordinator/runtime/partition-writer.ts';
-import type { TopicPartition } from '../log/log.ts';
 import type { Partition } from '../replication/partition.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
 import type { TransactionalWrite, TransactionalWrites } from '../replication/transactions/transactional-writes.ts';
@@ -46,7 +46,7 @@ export class CoordinatorPartitions implements PartitionWriter {
   }
 
   onHighWatermark(topicPartition: TopicPartition, listener: (highWatermark: number) => void): () => void {
-    const key = keyOf(topicPartition);
+    const key = partitionName(topicPartition);
     const listeners = this.#listeners.get(key) ?? new Set();
     this.#listeners.set(key, listeners);
     listeners.add(listener);
@@ -88,8 +88,4 @@ export class CoordinatorPartitions implements PartitionWriter {
     const listeners = this.#listeners.get(name);
     if (listeners !== undefined) for (const listener of [...listeners]) listener(log.highWatermark);
   }
-}
-
-function keyOf({ topic, partition }: TopicPartition): string {
-  return `${topic}-${partition}`;
 }

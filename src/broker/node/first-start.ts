@@ -4,6 +4,7 @@
  * its controllers, so that there is never a second one (ADR 0035).
  */
 import { createHash } from 'node:crypto';
+import { EndpointType } from '../../../protocol/constants.ts';
 import { sleep } from '../../common/async/sleep.ts';
 import { ConfigError } from '../../common/config/config-error.ts';
 import { hostAndPort } from '../../common/net/address.ts';
@@ -13,13 +14,7 @@ import type { BrokerConfig } from '../config/broker-config.ts';
 import { doubtAboutAlone, whyNotAlone } from '../config/lonely-node.ts';
 import type { ControllerAddress, StaticVoter } from '../config/quorum-config.ts';
 import type { FirstStart, NewDirectory } from '../metadata/directories/data-directories.ts';
-import {
-  type ClusterBootstrapPorts,
-  CONTROLLERS,
-  DESCRIBE_CLUSTER,
-  foundOrJoin,
-  RETRY_MS,
-} from './cluster-bootstrap.ts';
+import { type ClusterBootstrapPorts, DESCRIBE_CLUSTER, foundOrJoin, RETRY_MS } from './cluster-bootstrap.ts';
 
 export interface FirstStartPorts extends ClusterBootstrapPorts {
   readonly network: Network;
@@ -103,7 +98,7 @@ async function askForId(
       try {
         const link = await connect(address);
         try {
-          const { clusterId } = await link.send(DESCRIBE_CLUSTER, { endpointType: CONTROLLERS });
+          const { clusterId } = await link.send(DESCRIBE_CLUSTER, { endpointType: EndpointType.CONTROLLER });
           if (clusterId !== '') return clusterId;
         } finally {
           link.close();

@@ -1,8 +1,9 @@
 import { setMaxListeners } from 'node:events';
+import { ConfigResourceType, CoordinatorType } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { TimeHistogram } from '../../common/metrics/time-histogram.ts';
 import { groupNumber, rackAwareTags } from '../config/group-config.ts';
-import { Coordinators, type CoordinatorTopic, KeyType } from '../coordinator/coordinators.ts';
+import { Coordinators, type CoordinatorTopic } from '../coordinator/coordinators.ts';
 import { GroupCoordinator } from '../coordinator/group/group-coordinator.ts';
 import { StateBudget } from '../coordinator/runtime/state-budget.ts';
 import { ClusterPersister } from '../coordinator/share/cluster-persister.ts';
@@ -11,7 +12,6 @@ import { ShareCoordinator } from '../coordinator/share/share-coordinator.ts';
 import { TransactionCoordinator } from '../coordinator/transaction/transaction-coordinator.ts';
 import type { SharePositions } from '../handlers/context.ts';
 import { TRANSACTION_VERSION } from '../metadata/features.ts';
-import { ConfigResource } from '../metadata/image/image.ts';
 import type { MetadataNode } from '../metadata/metadata-node.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
 import type { TransactionalWrites } from '../replication/transactions/transactional-writes.ts';
@@ -84,7 +84,7 @@ export function openCoordinators(
     send: (brokerId, api, body) => brokerClient.send(brokerId, api, body),
     createStateTopic: () => createInternalTopic(ofShares.name),
   });
-  const configsOf = (groupId: string) => image().configs(ConfigResource.GROUP, groupId);
+  const configsOf = (groupId: string) => image().configs(ConfigResourceType.GROUP, groupId);
   const budget = new StateBudget(config.samsaCoordinatorMaxStateBytes, clock, loggers.named('samsa.coordinator'));
   const ofGroups = offsetsTopic(config);
   const groups = new GroupCoordinator({
@@ -117,9 +117,9 @@ export function openCoordinators(
     markers: markerChannel(brokerClient, image),
   });
   const registered = [
-    { keyType: KeyType.GROUP, topic: ofGroups, coordinator: groups },
-    { keyType: KeyType.TRANSACTION, topic: ofTransactions, coordinator: transactions },
-    { keyType: KeyType.SHARE, topic: ofShares, coordinator: shareStates },
+    { keyType: CoordinatorType.GROUP, topic: ofGroups, coordinator: groups },
+    { keyType: CoordinatorType.TRANSACTION, topic: ofTransactions, coordinator: transactions },
+    { keyType: CoordinatorType.SHARE, topic: ofShares, coordinator: shareStates },
   ];
   const coordinators = new Coordinators(registered, loggers.named('samsa.coordinator'));
   const stopAskingCoordinators = (): void => {

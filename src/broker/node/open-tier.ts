@@ -1,9 +1,10 @@
 /** Connects tiered storage with the other parts of the broker. Its code is loaded only if the broker has a store. */
+import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { ConfigError } from '../../common/config/config-error.ts';
 import { REMOTE_METADATA_TOPIC } from '../../common/config/system-topics.ts';
 import { MAX_FAILING_TOPICS, TIER_REPORT, type TierReport } from '../config/tier-report.ts';
 import { hasRemoteStorage } from '../config/tiered-storage.ts';
-import { ConfigResource, configResource, type MetadataDelta } from '../metadata/image/image.ts';
+import { configResource, type MetadataDelta } from '../metadata/image/image.ts';
 import type { MetadataNode } from '../metadata/metadata-node.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
 import type { Tier, TierOptions } from '../tier/tier.ts';
@@ -76,7 +77,7 @@ export function followMetadata(tier: Tier | null, delta: MetadataDelta, { view, 
     return;
   }
   const topics = Array.from(delta.configs.keys(), configResource)
-    .filter(({ type, name }) => type === ConfigResource.TOPIC && view.logConfig(name).tiering !== null)
+    .filter(({ type, name }) => type === ConfigResourceType.TOPIC && view.logConfig(name).tiering !== null)
     .map(({ name }) => name);
   if (topics.length > 0) loggers.named('samsa.log').error({ topics }, NO_STORE);
 }

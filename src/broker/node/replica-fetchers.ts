@@ -1,4 +1,10 @@
 /** Followers on this broker fetch from other brokers over the listener for brokers. */
+import {
+  EARLIEST_LOCAL_TIMESTAMP,
+  EARLIEST_PENDING_UPLOAD_TIMESTAMP,
+  EARLIEST_TIMESTAMP,
+  LATEST_TIMESTAMP,
+} from '../../../protocol/constants.ts';
 import { errorName, KafkaError } from '../../../protocol/errors.ts';
 import { fetchRequest, fetchResponse } from '../../../protocol/schema/01-fetch.ts';
 import { listOffsetsRequest, listOffsetsResponse } from '../../../protocol/schema/02-list-offsets.ts';
@@ -16,10 +22,6 @@ import type { BrokerPorts } from './ports.ts';
 const FETCH = [fetchRequest, fetchResponse] as const;
 const LIST_OFFSETS = [listOffsetsRequest, listOffsetsResponse] as const;
 const END_OF_EPOCH = [offsetForLeaderEpochRequest, offsetForLeaderEpochResponse] as const;
-const LATEST = -1n;
-const EARLIEST = -2n;
-const EARLIEST_LOCAL = -4n;
-const EARLIEST_PENDING_UPLOAD = -6n;
 
 /** Call it when the broker is registered. */
 export function openFetchers(
@@ -31,9 +33,9 @@ export function openFetchers(
   }: { brokerClient: BrokerClient; replicas: ReplicaManager; life: Pick<BrokerLifecycle, 'epoch'> },
 ): Fetchers {
   const { nodeId } = config;
-  const offsetOf = async (leaderId: number, partition: Partition, leaderEpoch: number, timestamp: bigint) => {
+  const offsetOf = async (leaderId: number, partition: Partition, leaderEpoch: number, timestamp: number) => {
     const { topic: name, partition: partitionIndex } = partition.topicPartition;
-    const wanted = { partitionIndex, currentLeaderEpoch: leaderEpoch, timestamp };
+    const wanted = { partitionIndex, currentLeaderEpoch: leaderEpoch, timestamp: BigInt(timestamp) };
     const request = { replicaId: nodeId, topics: [{ name, partitions: [wanted] }] };
     const { topics } = await brokerClient.send(leaderId, LIST_OFFSETS, request);
     const { errorCode, offset } = topics[0]!.partitions[0]!;
@@ -70,18 +72,23 @@ export function openFetchers(
       fetch: (request) => brokerClient.send(leaderId, FETCH, request, `fetcher ${fetcher}`),
       leaderLog: async (partition, leaderEpoch) => {
         const [logStartOffset, logEndOffset] = await Promise.all(
-          [EARLIEST, LATEST].map((timestamp) => offsetOf(leaderId, partition, leaderEpoch, timestamp)),
+          [EARLIEST_TIMESTAMP, LATEST_TIMESTAMP].map((timestamp) =>
+            offsetOf(leaderId, partition, leaderEpoch, timestamp),
+          ),
         );
         return { logStartOffset: logStartOffset!, logEndOffset: logEndOffset! };
       },
       tieredLeader: async (partition, leaderEpoch) => {
-        const ask = (timestamp: bigint): Promise<number> => offsetOf(leaderId, partition, leaderEpoch, timestamp);
+        const ask = (timestamp: number): Promise<number> => offsetOf(leaderId, partition, leaderEpoch, timestamp);
         // An empty replica copies only what is not in the store yet (KIP-1023).
         const { logStartOffset, logEndOffset } = partition.log;
         const skipsAll = view.current().followerFetchLastTieredOffsetEnable && logStartOffset === logEndOffset;
         return {
-          logStartOffset: await ask(EARLIEST),
-          firstOffset: Math.max(await ask(EARLIEST_LOCAL), skipsAll ? await ask(EARLIEST_PENDING_UPLOAD) : -1),
+          logStartOffset: await ask(EARLIEST_TIMESTAMP),
+          firstOffset: Math.max(
+            await ask(EARLIEST_LOCAL_TIMESTAMP),
+            skipsAll ? await ask(EARLIEST_PENDING_UPLOAD_TIMESTAMP) : -1,
+          ),
           endOfEpoch: (epoch) => endOfEpoch(leaderId, partition, leaderEpoch, epoch),
         };
       },

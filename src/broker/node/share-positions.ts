@@ -1,21 +1,17 @@
 /** How far a share group has come in partitions: its state at the share coordinators, and their ends at their leaders. */
-import { byTopic } from '../../../protocol/by-topic.ts';
+import { CONSUMER_REPLICA_ID, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { errorName, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import { listOffsetsRequest, listOffsetsResponse } from '../../../protocol/schema/02-list-offsets.ts';
+import { byTopic, partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import { type Persister, type StateSummary, UNINITIALIZED } from '../coordinator/share/persister.ts';
 import type { SharePosition, SharePositions } from '../handlers/context.ts';
-import type { TopicPartition } from '../log/log.ts';
 import type { MetadataImage } from '../metadata/image/image.ts';
 import type { BrokerClient } from './peers/broker-client.ts';
 
 const LIST_OFFSETS = [listOffsetsRequest, listOffsetsResponse] as const;
-const LATEST = -1n;
-const CONSUMER_REPLICA_ID = -1;
 const TIMEOUT_MS = 30_000;
 
 const NO_POSITION: SharePosition = { startOffset: UNINITIALIZED, leaderEpoch: 0, lag: UNINITIALIZED };
-
-const nameOf = ({ topic, partition }: TopicPartition): string => `${topic}-${partition}`;
 
 export function sharePositions(
   persister: Persister,
@@ -43,7 +39,7 @@ export function sharePositions(
       if (summary instanceof KafkaError) return summary;
       const { startOffset, leaderEpoch, deliveryCompleteCount } = summary;
       if (!hasLag(summary)) return { startOffset, leaderEpoch, lag: UNINITIALIZED };
-      const name = nameOf(partitions[at]!);
+      const name = partitionName(partitions[at]!);
       const end = ends.get(name) ?? new KafkaError('LEADER_NOT_AVAILABLE', `the leader of ${name} cannot be reached`);
       return end instanceof KafkaError
         ? end
@@ -57,7 +53,7 @@ function hasLag(summary: StateSummary | KafkaError | null | undefined): boolean 
   return summary.startOffset !== UNINITIALIZED && summary.deliveryCompleteCount !== UNINITIALIZED;
 }
 
-/** High watermarks by `nameOf`. Partitions whose leaders do not answer are missing. */
+/** High watermarks by `partitionName`. Partitions whose leaders do not answer are missing. */
 async function endOffsets(
   brokerClient: BrokerClient,
   { topicsByName }: MetadataImage,
@@ -66,18 +62,18 @@ async function endOffsets(
   const byLeader = new Map<number, Map<string, TopicPartition>>();
   for (const each of partitions) {
     const leader = topicsByName.get(each.topic)?.partitions.get(each.partition)?.leader ?? -1;
-    byLeader.set(leader, (byLeader.get(leader) ?? new Map()).set(nameOf(each), each));
+    byLeader.set(leader, (byLeader.get(leader) ?? new Map()).set(partitionName(each), each));
   }
   const ends = new Map<string, number | KafkaError>();
   const requests = Array.from(byLeader, async ([leader, led]) => {
     const topics = byTopic(led.values()).map(([name, indexes]) => ({
       name,
-      partitions: indexes.map((partitionIndex) => ({ partitionIndex, timestamp: LATEST })),
+      partitions: indexes.map((partitionIndex) => ({ partitionIndex, timestamp: BigInt(LATEST_TIMESTAMP) })),
     }));
     const request = { replicaId: CONSUMER_REPLICA_ID, topics, timeoutMs: TIMEOUT_MS };
     for (const topic of (await brokerClient.send(leader, LIST_OFFSETS, request)).topics) {
       for (const { partitionIndex, errorCode, offset } of topic.partitions) {
-        const name = nameOf({ topic: topic.name, partition: partitionIndex });
+        const name = partitionName({ topic: topic.name, partition: partitionIndex });
         const error = errorName(errorCode);
         ends.set(name, error === 'NONE' ? offset : new KafkaError(error, `the end of ${name} is unknown`));
       }

@@ -1,9 +1,9 @@
-import { byTopic } from '../../../protocol/by-topic.ts';
 import { ErrorCode, type ErrorName, errorName, KafkaError } from '../../../protocol/errors.ts';
 import {
   addPartitionsToTxnRequest,
   addPartitionsToTxnResponse,
 } from '../../../protocol/schema/24-add-partitions-to-txn.ts';
+import { byTopic, partitionName } from '../../../protocol/topic-partition.ts';
 import { unlessAborted } from '../../common/async/unless-aborted.ts';
 import { partitionForKey } from '../../common/collections/java-hash.ts';
 import { TRANSACTION_STATE_TOPIC } from '../../common/config/system-topics.ts';
@@ -73,8 +73,10 @@ async function ask(
   const codes = new Map<string, number>();
   for (const { name, resultsByPartition } of resultsByTransaction[0]?.topicResults ?? []) {
     for (const { partitionIndex, partitionErrorCode } of resultsByPartition) {
-      codes.set(`${name}-${partitionIndex}`, partitionErrorCode);
+      codes.set(partitionName({ topic: name, partition: partitionIndex }), partitionErrorCode);
     }
   }
-  return partitions.map(({ topic, partition }) => errorName(codes.get(`${topic}-${partition}`) ?? ErrorCode.NONE));
+  return partitions.map(({ topic, partition }) =>
+    errorName(codes.get(partitionName({ topic, partition })) ?? ErrorCode.NONE),
+  );
 }

@@ -1,6 +1,6 @@
-import { byTopic } from '../../../protocol/by-topic.ts';
 import { errorName } from '../../../protocol/errors.ts';
 import { writeTxnMarkersRequest, writeTxnMarkersResponse } from '../../../protocol/schema/27-write-txn-markers.ts';
+import { byTopic, partitionName } from '../../../protocol/topic-partition.ts';
 import type { MarkerChannel } from '../coordinator/transaction/endings.ts';
 import type { MarkerErrors, TransactionMarker } from '../coordinator/transaction/requests.ts';
 import type { MetadataImage } from '../metadata/image/image.ts';
@@ -18,9 +18,10 @@ export function markerChannel(brokerClient: BrokerClient, image: () => MetadataI
       const response = await brokerClient.send(brokerId, WRITE_TXN_MARKERS, request);
       const codes = new Map<string, number>();
       for (const { name, partitions: written } of response.markers[0]?.topics ?? []) {
-        for (const { partitionIndex, errorCode } of written) codes.set(`${name}-${partitionIndex}`, errorCode);
+        for (const { partitionIndex, errorCode } of written)
+          codes.set(partitionName({ topic: name, partition: partitionIndex }), errorCode);
       }
-      return partitions.map(({ topic, partition }) => errorName(codes.get(`${topic}-${partition}`) ?? -1));
+      return partitions.map(({ topic, partition }) => errorName(codes.get(partitionName({ topic, partition })) ?? -1));
     },
   };
 }

@@ -1,5 +1,6 @@
 /** Opens the log of `__cluster_metadata-0` as the quorum uses it. */
 
+import { METADATA_TOPIC } from '../../../protocol/topic-partition.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { FileSystem } from '../../common/platform/files/file-system.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
@@ -7,7 +8,7 @@ import type { Random } from '../../common/platform/random.ts';
 import { isSameSession, recordSession } from '../log/directories/disk-session.ts';
 import { Log } from '../log/log.ts';
 import { defaultLogConfig, type LogConfig } from '../log/log-config.ts';
-import { MAX_BATCH_BYTES, METADATA_TOPIC, METADATA_TOPIC_ID, type RaftLog } from './raft-log.ts';
+import { MAX_BATCH_BYTES, METADATA_TOPIC_ID, type RaftLog } from './raft-log.ts';
 
 const WEEK_MS = 7 * 24 * 60 * 60 * 1000;
 

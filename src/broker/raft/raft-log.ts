@@ -1,6 +1,4 @@
-import { METADATA_TOPIC } from '../log/directories/file-names.ts';
-
-export { METADATA_TOPIC };
+import { METADATA_TOPIC } from '../../../protocol/topic-partition.ts';
 
 /** The functions of the metadata log that the quorum needs. `Log` in `src/broker/log` implements them. */
 export interface RaftLog {

@@ -1,7 +1,8 @@
 /** Identifies a replica of the metadata log by its node and, since KIP-853, by the directory of its log. */
+import { ZERO_UUID } from '../../../protocol/wire/uuid-text.ts';
 
 /** Kafka's zero uuid: an unknown directory id. */
-export const NO_DIRECTORY = 'AAAAAAAAAAAAAAAAAAAAAA';
+export const NO_DIRECTORY = ZERO_UUID;
 
 export interface ReplicaKey {
   readonly id: number;

@@ -10,9 +10,10 @@ import { addRaftVoterRequest, addRaftVoterResponse } from '../../../protocol/sch
 import { removeRaftVoterRequest, removeRaftVoterResponse } from '../../../protocol/schema/81-remove-raft-voter.ts';
 import { updateRaftVoterRequest, updateRaftVoterResponse } from '../../../protocol/schema/82-update-raft-voter.ts';
 import type { Decoded, Encodable, Message } from '../../../protocol/schema/table.ts';
+import { METADATA_TOPIC } from '../../../protocol/topic-partition.ts';
 import { DecodeError } from '../../../protocol/wire/decode-error.ts';
 import type { LeaderView, OffsetAndEpoch, RaftApi, RequestOf, ResponseOf, VoterEndpoint } from './messages.ts';
-import { METADATA_TOPIC, METADATA_TOPIC_ID } from './raft-log.ts';
+import { METADATA_TOPIC_ID } from './raft-log.ts';
 
 /** A pair of Kafka messages. `encode` sets all fields; those that a version lacks are left out. */
 export interface Exchange<A extends RaftApi, Req extends Message = Message, Res extends Message = Message> {

@@ -1,3 +1,4 @@
+import { FINAL_EPOCH, INITIAL_EPOCH, INVALID_SESSION_ID } from '../../../protocol/constants.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { ZERO_UUID } from '../../../protocol/wire/uuid-text.ts';
 import { FairPool } from '../../common/collections/fair-pool.ts';
@@ -53,9 +54,6 @@ export interface FetchContext {
   settle(outcomes: readonly FetchPartitionOutcome[]): { errorCode: number; sessionId: number; send: boolean[] };
 }
 
-const NO_SESSION = 0;
-const INITIAL_EPOCH = 0;
-const FINAL_EPOCH = -1;
 /**
  * A session that was unused for this time can be evicted by any new one (Kafka's
  * MIN_INCREMENTAL_FETCH_SESSION_EVICTION_MS).
@@ -104,7 +102,7 @@ export class FetchSessionCache {
   #full(request: FetchSessionRequest): FetchContext {
     return {
       errorCode: ErrorCode.NONE,
-      sessionId: NO_SESSION,
+      sessionId: INVALID_SESSION_ID,
       partitions: request.partitions,
       waits: () => {},
       settle: (outcomes) => {
@@ -116,7 +114,11 @@ export class FetchSessionCache {
             session.partitions.set(keyOf(partition), { request: partition, highWatermark, logStartOffset });
           });
         }
-        return { errorCode: ErrorCode.NONE, sessionId: session?.id ?? NO_SESSION, send: outcomes.map(() => true) };
+        return {
+          errorCode: ErrorCode.NONE,
+          sessionId: session?.id ?? INVALID_SESSION_ID,
+          send: outcomes.map(() => true),
+        };
       },
     };
   }
@@ -164,7 +166,7 @@ export class FetchSessionCache {
         if (session.epoch !== expectedEpoch) {
           return {
             errorCode: ErrorCode.INVALID_FETCH_SESSION_EPOCH,
-            sessionId: NO_SESSION,
+            sessionId: INVALID_SESSION_ID,
             send: outcomes.map(() => false),
           };
         }
@@ -207,7 +209,7 @@ export class FetchSessionCache {
   #newId(): number {
     for (;;) {
       const id = this.#random.bytes(4).readInt32BE() & 0x7fffffff;
-      if (id !== NO_SESSION && !this.#sessions.has(id)) return id;
+      if (id !== INVALID_SESSION_ID && !this.#sessions.has(id)) return id;
     }
   }
 
@@ -258,20 +260,24 @@ function nextEpoch(epoch: number): number {
 function sessionless(partitions: readonly FetchPartition[]): FetchContext {
   return {
     errorCode: ErrorCode.NONE,
-    sessionId: NO_SESSION,
+    sessionId: INVALID_SESSION_ID,
     partitions,
     waits: () => {},
-    settle: (outcomes) => ({ errorCode: ErrorCode.NONE, sessionId: NO_SESSION, send: outcomes.map(() => true) }),
+    settle: (outcomes) => ({
+      errorCode: ErrorCode.NONE,
+      sessionId: INVALID_SESSION_ID,
+      send: outcomes.map(() => true),
+    }),
   };
 }
 
 function failed(errorCode: number): FetchContext {
   return {
     errorCode,
-    sessionId: NO_SESSION,
+    sessionId: INVALID_SESSION_ID,
     partitions: [],
     waits: () => {},
-    settle: () => ({ errorCode, sessionId: NO_SESSION, send: [] }),
+    settle: () => ({ errorCode, sessionId: INVALID_SESSION_ID, send: [] }),
   };
 }
 

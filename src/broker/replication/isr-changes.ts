@@ -2,6 +2,7 @@
  * Sends ISR changes to the controller. One request at a time contains all waiting changes, and is repeated until the
  * controller has decided. Corresponds to Kafka's `AlterPartitionManager`.
  */
+import { LeaderRecoveryState } from '../../../protocol/constants.ts';
 import { type ErrorName, KafkaError } from '../../../protocol/errors.ts';
 import { exponentialBackoff } from '../../common/async/retry.ts';
 import type { Clock, Timer } from '../../common/platform/clock.ts';
@@ -33,7 +34,6 @@ interface Waiting {
 const FIRST_RETRY_MS = 50;
 /** A refusal, such as a missing CLUSTER_ACTION, can last until an administrator changes the configuration. */
 const SLOWEST_RETRY_MS = 10_000;
-const RECOVERED = 0;
 /** Errors with which the controller has decided. All others are temporary. */
 const FINAL: ReadonlySet<ErrorName> = new Set<ErrorName>([
   'FENCED_LEADER_EPOCH',
@@ -102,7 +102,7 @@ export class IsrChanges {
       const { name: _, before: __, ...change } = given;
       const partitions = topics.get(change.topicId) ?? [];
       topics.set(change.topicId, partitions);
-      partitions.push({ ...change, leaderRecoveryState: RECOVERED });
+      partitions.push({ ...change, leaderRecoveryState: LeaderRecoveryState.RECOVERED });
     }
     try {
       const response = await alterPartitions({

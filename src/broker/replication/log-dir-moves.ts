@@ -3,11 +3,11 @@
  * `ReplicaAlterLogDirsThread`.
  */
 
+import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import { Mutex } from '../../common/async/mutex.ts';
 import { sleep } from '../../common/async/sleep.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
-import type { TopicPartition } from '../log/directories/file-names.ts';
 import { CopyOutdated, LogCopy } from '../log/directories/log-copy.ts';
 import type { LogManager } from '../log/directories/log-manager.ts';
 import { Throttle } from '../log/throttle.ts';
@@ -55,7 +55,7 @@ export class LogDirMoves {
     const { replicas, logs } = this.#options;
     logs.futures.check(tp, path);
     replicas.get(tp).checkOnline();
-    if (logs.futures.get(tp)?.home.path === path && this.#running.has(nameOf(tp))) return;
+    if (logs.futures.get(tp)?.home.path === path && this.#running.has(partitionName(tp))) return;
     await this.#cancel(tp);
     if ((await logs.futures.begin(tp, path)) !== undefined) this.#start(tp);
   }
@@ -68,7 +68,7 @@ export class LogDirMoves {
   }
 
   async #cancel(tp: TopicPartition): Promise<void> {
-    const running = this.#running.get(nameOf(tp));
+    const running = this.#running.get(partitionName(tp));
     running?.abort.abort(new MoveAborted());
     await running?.done;
   }
@@ -76,8 +76,8 @@ export class LogDirMoves {
   #start(tp: TopicPartition): void {
     if (this.#isStopped) return;
     const abort = new AbortController();
-    const done = this.#move(tp, abort.signal).finally(() => void this.#running.delete(nameOf(tp)));
-    this.#running.set(nameOf(tp), { abort, done });
+    const done = this.#move(tp, abort.signal).finally(() => void this.#running.delete(partitionName(tp)));
+    this.#running.set(partitionName(tp), { abort, done });
   }
 
   async #move(tp: TopicPartition, signal: AbortSignal): Promise<void> {
@@ -103,7 +103,7 @@ export class LogDirMoves {
       if (err instanceof CopyOutdated) return this.#move(tp, signal);
       if (err instanceof MoveAborted || logs.get(tp) === undefined) return;
       logger.error(
-        { err, log: nameOf(tp) },
+        { err, log: partitionName(tp) },
         'moving a replica to another log dir failed; repeat the request, or restart the broker, to continue it',
       );
     }
@@ -124,8 +124,4 @@ export class LogDirMoves {
 
 class MoveAborted extends Error {
   override readonly name = 'MoveAborted';
-}
-
-function nameOf({ topic, partition }: TopicPartition): string {
-  return `${topic}-${partition}`;
 }

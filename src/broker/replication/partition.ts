@@ -1,4 +1,5 @@
 import { KafkaError } from '../../../protocol/errors.ts';
+import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import type {
   AppendInfo,
   AppendListener,
@@ -7,7 +8,6 @@ import type {
   Isolation,
   Log,
   ReadLimits,
-  TopicPartition,
   TransactionRules,
 } from '../log/log.ts';
 import type { PartitionRegistration } from '../metadata/image/image.ts';
@@ -63,7 +63,7 @@ export class Partition {
   constructor({ log, topicId, registration, ports, onChange, onAssignment = () => {} }: PartitionOptions) {
     this.#log = log;
     this.topicPartition = log.topicPartition;
-    this.name = `${log.topicPartition.topic}-${log.topicPartition.partition}`;
+    this.name = partitionName(log.topicPartition);
     this.topicId = topicId;
     this.#ports = ports;
     this.#onChange = onChange;

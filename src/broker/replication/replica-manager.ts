@@ -1,10 +1,11 @@
 import { KafkaError } from '../../../protocol/errors.ts';
+import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
+import { ZERO_UUID } from '../../../protocol/wire/uuid-text.ts';
 import type { Clock, Timer } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
-import { NO_TOPIC_ID } from '../log/directories/file-names.ts';
 import type { LogManager } from '../log/directories/log-manager.ts';
 import { inParallel } from '../log/in-parallel.ts';
-import type { Log, TopicPartition } from '../log/log.ts';
+import type { Log } from '../log/log.ts';
 import {
   DirectoryId,
   type MetadataImage,
@@ -149,7 +150,7 @@ export class ReplicaManager {
   get({ topic, partition }: TopicPartition): Partition {
     const found = this.find(topic, partition);
     if (found !== undefined) return found;
-    const name = `${topic}-${partition}`;
+    const name = partitionName({ topic, partition });
     if (this.#offline.has(name)) throw new KafkaError('KAFKA_STORAGE_ERROR', `the log of ${name} is offline`);
     if (this.#image().topicsByName.get(topic)?.partitions.has(partition) === true) {
       throw new KafkaError('NOT_LEADER_OR_FOLLOWER', `this broker has no replica of ${name}`);
@@ -197,11 +198,11 @@ export class ReplicaManager {
     const leftovers: TopicPartition[] = [];
     for (const { topicPartition, topicId, directory } of [...this.#logs.all()]) {
       // After a power failure a new log may have no id.
-      const topic = topicId === NO_TOPIC_ID ? topicsByName.get(topicPartition.topic) : topicsById.get(topicId);
+      const topic = topicId === ZERO_UUID ? topicsByName.get(topicPartition.topic) : topicsById.get(topicId);
       const replicas = topic?.partitions.get(topicPartition.partition)?.replicas;
       if (replicas?.includes(this.#localBrokerId) === true) continue;
       // A log without a topic id may be of any topic.
-      if (topicId === NO_TOPIC_ID) await this.#logs.setAside(topicPartition);
+      if (topicId === ZERO_UUID) await this.#logs.setAside(topicPartition);
       else leftovers.push(topicPartition);
       this.#logger.debug({ log: directory, replicas }, 'a log does not belong to this broker any more');
     }
@@ -210,7 +211,7 @@ export class ReplicaManager {
   }
 
   #log(removed: readonly TopicPartition[], what: string): void {
-    const names = removed.map(({ topic, partition }) => `${topic}-${partition}`);
+    const names = removed.map(partitionName);
     logPartitions(this.#logger, names, (where) => `removes the replicas here of ${where}: ${what}`);
   }
 
@@ -270,7 +271,7 @@ export class ReplicaManager {
     registration: PartitionRegistration,
   ): Promise<Log | undefined> {
     const { partition, replicas, directories } = registration;
-    const name = `${topic}-${partition}`;
+    const name = partitionName({ topic, partition });
     const assigned = directories[replicas.indexOf(this.#localBrokerId)] ?? DirectoryId.UNASSIGNED;
     const isLost = this.#lostDirectoryIds.includes(assigned);
     const hasLog = this.#logs.get({ topic, partition }) !== undefined || this.#logs.isUnreadable({ topic, partition });

@@ -1,9 +1,7 @@
 /** What members say about the records that they hold. */
+import { AcknowledgeType } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { OffsetRange } from './window.ts';
-
-/** A gap is an offset at which the client found no record. */
-export const AcknowledgeType = { GAP: 0, ACCEPT: 1, RELEASE: 2, REJECT: 3, RENEW: 4 } as const;
 
 /** As in requests: one type for all offsets, or one for each. */
 export interface AcknowledgementBatch extends OffsetRange {

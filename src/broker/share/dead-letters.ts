@@ -1,5 +1,6 @@
 /** Writes the records that a share group has given up to its dead-letter topic (KIP-1191). */
 
+import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { isRetriable, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import {
   allBatches,
@@ -13,7 +14,7 @@ import { retry } from '../../common/async/retry.ts';
 import type { Settings } from '../../common/config/settings.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { ExcerptLimits } from '../log/excerpt.ts';
-import { ConfigResource, type MetadataImage, type TopicImage } from '../metadata/image/image.ts';
+import type { MetadataImage, TopicImage } from '../metadata/image/image.ts';
 import type { FetchPorts } from '../replication/fetch.ts';
 import { THIS_BROKER } from '../replication/fetch-memory.ts';
 import type { Partition } from '../replication/partition.ts';
@@ -93,7 +94,7 @@ async function prepareTopic(topic: string, { image, settings, createTopic }: Dea
       { name: 'message.timestamp.type', value: 'CreateTime' },
     ]);
   }
-  if (image().configs(ConfigResource.TOPIC, topic).get(ENABLE)?.trim().toLowerCase() !== 'true') {
+  if (image().configs(ConfigResourceType.TOPIC, topic).get(ENABLE)?.trim().toLowerCase() !== 'true') {
     throw new KafkaError('INVALID_CONFIG', `the topic ${topic} takes no dead letters. Set its config ${ENABLE}=true.`);
   }
 }

@@ -2,13 +2,14 @@
  * A partition as one share group reads it, on the partition's leader. Locks are only in memory. Every other change of a
  * record's state is stored by the share coordinator, and an acknowledgement takes effect only then (ADR 0052).
  */
+import { AcknowledgeType } from '../../../protocol/constants.ts';
 import { type ErrorName, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import type { Timer } from '../../common/platform/clock.ts';
 import { redeliveryDelayMs } from '../config/share-group-config.ts';
 import { type SharePartitionKey, UNINITIALIZED } from '../coordinator/share/persister.ts';
 import type { Partition } from '../replication/partition.ts';
 import type { PartitionRead } from '../replication/partition-read.ts';
-import { type Acknowledgement, AcknowledgeType } from './acknowledgements.ts';
+import type { Acknowledgement } from './acknowledgements.ts';
 import { type Acquisition, acquire, type Demand, foundBatches } from './acquisition.ts';
 import { firstOffsetOf, type NextRead, ReadPlanner } from './read-planner.ts';
 import type { ShareGroup, SharePorts } from './share-ports.ts';

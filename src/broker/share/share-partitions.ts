@@ -1,9 +1,10 @@
 /** The share partitions and share sessions of a broker. Kafka's `SharePartitionManager`. */
+import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { Settings } from '../../common/config/settings.ts';
 import { type ShareGroupSettings, shareGroupSettings } from '../config/share-group-config.ts';
 import { SHARE_VERSION } from '../metadata/features.ts';
-import { ConfigResource, type MetadataImage } from '../metadata/image/image.ts';
+import type { MetadataImage } from '../metadata/image/image.ts';
 import type { Partition } from '../replication/partition.ts';
 import { SharePartition } from './share-partition.ts';
 import type { ShareGroup, SharePorts } from './share-ports.ts';
@@ -108,7 +109,11 @@ export class SharePartitions {
 
   #settingsIn(image: MetadataImage, groupId: string): ShareGroupSettings {
     const hasDeadLetters = (image.features.get(SHARE_VERSION) ?? 0) >= FIRST_VERSION_WITH_DEAD_LETTERS;
-    return shareGroupSettings(this.#options.settings(), image.configs(ConfigResource.GROUP, groupId), hasDeadLetters);
+    return shareGroupSettings(
+      this.#options.settings(),
+      image.configs(ConfigResourceType.GROUP, groupId),
+      hasDeadLetters,
+    );
   }
 
   /** The session of a silent member outlasts its membership. So the group may have been empty, and its offsets altered. */

@@ -3,11 +3,10 @@
  * session ends with the connection that opened it.
  */
 
+import { FINAL_EPOCH } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { FairPool } from '../../common/collections/fair-pool.ts';
 
-export const OPENING_EPOCH = 0;
-export const CLOSING_EPOCH = -1;
 const HIGHEST_EPOCH = 2 ** 31 - 1;
 /** Clients may name any partition, also those that do not exist. No broker leads as many as a session may have. */
 const MAX_PARTITIONS = { ofSession: 20_000, ofAll: 500_000 };
@@ -120,7 +119,7 @@ export class ShareSessions {
     if (session === undefined) {
       throw new KafkaError('SHARE_SESSION_NOT_FOUND', `member ${memberId} has no share session on this broker`);
     }
-    if (epoch !== CLOSING_EPOCH) {
+    if (epoch !== FINAL_EPOCH) {
       if (epoch !== session.epoch) {
         throw new KafkaError('INVALID_SHARE_SESSION_EPOCH', `the session expects epoch ${session.epoch}, not ${epoch}`);
       }

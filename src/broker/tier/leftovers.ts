@@ -3,8 +3,9 @@
  * task of the broker that leads their partition of `__remote_log_metadata`.
  */
 
+import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { sleep } from '../../common/async/sleep.ts';
-import { ConfigResource, type MetadataImage } from '../metadata/image/image.ts';
+import type { MetadataImage } from '../metadata/image/image.ts';
 import type { RemoteSegment, TopicIdPartition } from './metadata/records.ts';
 import type { TierPorts } from './ports.ts';
 
@@ -41,7 +42,7 @@ const AT_A_TIME = 4;
 function isLeftOver({ topicId }: TopicIdPartition, image: MetadataImage): boolean {
   const topic = image.topicsById.get(topicId);
   if (topic === undefined) return true;
-  const configs = image.configs(ConfigResource.TOPIC, topic.name);
+  const configs = image.configs(ConfigResourceType.TOPIC, topic.name);
   const isSet = (key: string): boolean => configs.get(key)?.trim().toLowerCase() === 'true';
   return !isSet('remote.storage.enable') && isSet('remote.log.delete.on.disable');
 }

@@ -2,6 +2,7 @@
  * Writes and reads `__remote_log_metadata`. A partition of it is read when somebody asks, up to its end at that moment.
  * The state changes only by records that were read, so all brokers see the same steps in the same order.
  */
+import { CONSUMER_REPLICA_ID, EARLIEST_TIMESTAMP, LATEST_TIMESTAMP, NO_LEADER } from '../../../protocol/constants.ts';
 import { ErrorCode, errorName, KafkaError } from '../../../protocol/errors.ts';
 import { batches, records } from '../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
@@ -12,7 +13,7 @@ import type { Decoded, Encodable, Message } from '../../../protocol/schema/table
 import { REMOTE_METADATA_TOPIC } from '../../common/config/system-topics.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
-import { type MetadataImage, NO_LEADER, type TopicImage } from '../metadata/image/image.ts';
+import type { MetadataImage, TopicImage } from '../metadata/image/image.ts';
 import {
   decodeRemoteRecord,
   encodeRemoteRecord,
@@ -44,8 +45,6 @@ export interface MetadataTopicPorts {
 const PRODUCE = [produceRequest, produceResponse] as const;
 const FETCH = [fetchRequest, fetchResponse] as const;
 const LIST_OFFSETS = [listOffsetsRequest, listOffsetsResponse] as const;
-const LATEST = -1n;
-const EARLIEST = -2n;
 /** Below the time-out of requests between brokers. */
 const PRODUCE_TIMEOUT_MS = 25_000;
 /** The records of one fetch are applied in one turn of the event loop. */
@@ -178,7 +177,7 @@ export class MetadataTopic {
     const { topicId, leader, leaderEpoch } = this.#leaderOf(index);
     if (topicId !== followed.topicId) Object.assign(followed, { topicId, nextOffset: 0 });
     // A fetch would not do: a new leader's high watermark can be behind, and only ListOffsets waits for it.
-    const endOffset = await this.#offsetAt(index, LATEST);
+    const endOffset = await this.#offsetAt(index, LATEST_TIMESTAMP);
     // After an unclean election.
     followed.nextOffset = Math.min(followed.nextOffset, endOffset);
     while (followed.nextOffset < endOffset) {
@@ -188,7 +187,7 @@ export class MetadataTopic {
       const request = { maxWaitMs: 0, minBytes: 0, maxBytes: FETCH_BYTES, topics };
       const response = (await this.#ports.send(leader, FETCH, request, READING)).responses[0]?.partitions[0];
       if (response?.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) {
-        followed.nextOffset = await this.#offsetAt(index, EARLIEST);
+        followed.nextOffset = await this.#offsetAt(index, EARLIEST_TIMESTAMP);
       } else {
         check(response?.errorCode, index);
         if (response?.records) this.#apply(response.records, followed);
@@ -198,10 +197,10 @@ export class MetadataTopic {
     followed.isLoaded = true;
   }
 
-  async #offsetAt(index: number, timestamp: bigint): Promise<number> {
+  async #offsetAt(index: number, timestamp: number): Promise<number> {
     const { leader, leaderEpoch } = this.#leaderOf(index);
-    const partitions = [{ partitionIndex: index, currentLeaderEpoch: leaderEpoch, timestamp }];
-    const request = { replicaId: -1, topics: [{ name: REMOTE_METADATA_TOPIC, partitions }] };
+    const partitions = [{ partitionIndex: index, currentLeaderEpoch: leaderEpoch, timestamp: BigInt(timestamp) }];
+    const request = { replicaId: CONSUMER_REPLICA_ID, topics: [{ name: REMOTE_METADATA_TOPIC, partitions }] };
     const response = (await this.#ports.send(leader, LIST_OFFSETS, request, READING)).topics[0]?.partitions[0];
     check(response?.errorCode, index);
     return response!.offset;

@@ -1,13 +1,7 @@
 /** `samsa config`: shows and changes the configuration of topics, brokers, groups and other resources. */
+import { AlterConfigOp, ConfigResourceType, ConfigSource } from '../../../protocol/constants.ts';
 import type { Cluster } from '../../client/cluster.ts';
-import {
-  alterConfigs,
-  type ConfigChange,
-  ConfigOperation,
-  type ConfigResource,
-  ConfigResourceType,
-  describeConfigs,
-} from '../../client/configs.ts';
+import { alterConfigs, type ConfigChange, type ConfigResource, describeConfigs } from '../../client/configs.ts';
 import { byText } from './output.ts';
 import { parseAssignment, type Session, UsageError } from './session.ts';
 import { type ForceFlag, systemTopicsOf } from './system-topics.ts';
@@ -33,9 +27,8 @@ const SOURCES: Readonly<Record<number, string>> = {
   7: 'client metrics',
   8: 'group',
 };
-const DEFAULT_SOURCE = 5;
 /** The value comes from a file, the environment or a default, so it was not set on the resource. */
-const NOT_SET = new Set([0, 2, 3, 4, DEFAULT_SOURCE]);
+const NOT_SET = new Set([0, 2, 3, 4, ConfigSource.DEFAULT_CONFIG]);
 
 export interface ConfigEntry {
   readonly name: string;
@@ -59,7 +52,7 @@ export async function configEntries(
     value: config.value,
     source: SOURCES[config.configSource] ?? String(config.configSource),
     isSet: isSetOn(resource.type, config.configSource),
-    isDefault: config.configSource === DEFAULT_SOURCE,
+    isDefault: config.configSource === ConfigSource.DEFAULT_CONFIG,
     isReadOnly: config.readOnly,
     isSensitive: config.isSensitive,
     documentation: config.documentation,
@@ -135,10 +128,10 @@ export async function setConfig(
 ): Promise<void> {
   if (flags.append === true && flags.subtract === true) throw new UsageError('use either --append or --subtract');
   const configOperation = flags.append
-    ? ConfigOperation.APPEND
+    ? AlterConfigOp.APPEND
     : flags.subtract
-      ? ConfigOperation.SUBTRACT
-      : ConfigOperation.SET;
+      ? AlterConfigOp.SUBTRACT
+      : AlterConfigOp.SET;
   const configs = assignments.map(parseAssignment).map(([name, value]) => ({ name, value, configOperation }));
   await alter(session, resource(typeText, nameText), configs, flags);
 }
@@ -150,7 +143,7 @@ export async function unsetConfig(
   keys: readonly string[],
   flags: ForceFlag,
 ): Promise<void> {
-  const configs = keys.map((name) => ({ name, value: null, configOperation: ConfigOperation.DELETE }));
+  const configs = keys.map((name) => ({ name, value: null, configOperation: AlterConfigOp.DELETE }));
   await alter(session, resource(typeText, nameText), configs, flags);
 }
 
@@ -164,7 +157,7 @@ async function alter(
     // The result of subtracting is another value than the given one.
     const results = changes.map(({ name, value, configOperation }) => ({
       name,
-      value: configOperation === ConfigOperation.SUBTRACT ? null : value,
+      value: configOperation === AlterConfigOp.SUBTRACT ? null : value,
     }));
     (await systemTopicsOf(cluster)).refuseConfigs(wanted.name, results);
   }

@@ -1,9 +1,10 @@
 /** `samsa consume` and `samsa tail`: print messages. */
+import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import { mayPass } from '../../client/cluster.ts';
 import { GroupConsumer } from '../../client/groups/group-consumer.ts';
 import type { ConsumedMessage } from '../../client/messages.ts';
 import { type OffsetSpec, resolveOffsets } from '../../client/offset-spec.ts';
-import { type Isolation, partitionName, type TopicPartition } from '../../client/offsets.ts';
+import type { Isolation } from '../../client/offsets.ts';
 import { PartitionReader, type ReadBatch } from '../../client/partition-reader.ts';
 import type { ValueFormat } from '../../services/http/json-values.ts';
 import { toJsonMessage } from '../../services/http/messages.ts';

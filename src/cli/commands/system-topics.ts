@@ -1,6 +1,7 @@
+import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { Cluster } from '../../client/cluster.ts';
-import { ConfigResourceType, describeConfigs } from '../../client/configs.ts';
+import { describeConfigs } from '../../client/configs.ts';
 import { SCHEMAS_TOPIC, SystemTopics } from '../../common/config/system-topics.ts';
 
 const SCHEMAS_KEY = 'schema.registry.topic';

@@ -1,7 +1,9 @@
 /** `samsa topic`: list, describe, create, alter, delete. */
+import { ConfigResourceType, EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { createTopicsRequest, createTopicsResponse } from '../../../protocol/schema/19-create-topics.ts';
 import { deleteTopicsRequest, deleteTopicsResponse } from '../../../protocol/schema/20-delete-topics.ts';
+import { partitionName } from '../../../protocol/topic-partition.ts';
 import { type TopicTiers, topicTiers } from '../../admin/tiers.ts';
 import {
   changeTopics,
@@ -10,9 +12,8 @@ import {
   type TopicChange,
 } from '../../admin/topic-changes.ts';
 import type { TopicMetadata } from '../../client/cluster.ts';
-import { ConfigResourceType } from '../../client/configs.ts';
 import { errorOf, throwIfFailed } from '../../client/errors.ts';
-import { EARLIEST, LATEST, listOffsets, partitionName } from '../../client/offsets.ts';
+import { listOffsets } from '../../client/offsets.ts';
 import { type MoveFlags, rateOf, showEvent, stoppable } from './cluster/balance.ts';
 import { showTransfers } from './cluster/reassignments.ts';
 import { configEntries } from './configs.ts';
@@ -61,8 +62,8 @@ export async function describeTopics({ cluster, output }: Session, names: readon
   const partitions = topics.flatMap(({ name, partitions: all }) =>
     all.filter(({ leaderId }) => leaderId >= 0).map((each) => ({ topic: name ?? '', partition: each.partitionIndex })),
   );
-  const starts = await listOffsets(cluster, partitions, EARLIEST);
-  const ends = await listOffsets(cluster, partitions, LATEST);
+  const starts = await listOffsets(cluster, partitions, EARLIEST_TIMESTAMP);
+  const ends = await listOffsets(cluster, partitions, LATEST_TIMESTAMP);
   const described = [];
   for (const topic of topics) {
     const configs = await configEntries(cluster, { type: ConfigResourceType.TOPIC, name: topic.name ?? '' });

@@ -1,4 +1,5 @@
 /** The requests with which a machine joins a cluster. They go to controllers, with the TLS and the login of a node (ADR 0061). */
+import { EndpointType } from '../../../protocol/constants.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import {
   controllerRegistrationRequest,
@@ -7,7 +8,7 @@ import {
 import type { BrokerConfig } from '../../broker/config/broker-config.ts';
 import { NEW_NODE } from '../../broker/metadata/control/broker-control.ts';
 import { supportedFeatures } from '../../broker/metadata/features.ts';
-import { CONTROLLERS, DESCRIBE_CLUSTER, RETRY_MS } from '../../broker/node/cluster-bootstrap.ts';
+import { DESCRIBE_CLUSTER, RETRY_MS } from '../../broker/node/cluster-bootstrap.ts';
 import type { NodeClient } from '../../broker/node/peers/node-client.ts';
 import { NodeConnections } from '../../broker/node/peers/node-connections.ts';
 import type { ClientPorts } from '../../client/broker-connection.ts';
@@ -63,7 +64,9 @@ export class Controllers {
 
   /** Rejects with `ConfigError` if the address is for clients, and with `ConnectionError` if nothing answers. */
   async describe(address: Address): Promise<FoundCluster> {
-    const response = await this.#nodes.send(this.#peer(address), DESCRIBE_CLUSTER, { endpointType: CONTROLLERS });
+    const response = await this.#nodes.send(this.#peer(address), DESCRIBE_CLUSTER, {
+      endpointType: EndpointType.CONTROLLER,
+    });
     const name = hostAndPort(address.host, address.port);
     if (response.errorCode === ErrorCode.MISMATCHED_ENDPOINT_TYPE) {
       throw new ConfigError(

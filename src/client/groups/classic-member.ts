@@ -3,11 +3,11 @@ import { joinGroupRequest, joinGroupResponse } from '../../../protocol/schema/11
 import { heartbeatRequest, heartbeatResponse } from '../../../protocol/schema/12-heartbeat.ts';
 import { leaveGroupRequest, leaveGroupResponse } from '../../../protocol/schema/13-leave-group.ts';
 import { syncGroupRequest, syncGroupResponse } from '../../../protocol/schema/14-sync-group.ts';
+import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import { ConnectionError } from '../../common/net/client-socket.ts';
 import type { Timer } from '../../common/platform/clock.ts';
 import type { Cluster } from '../cluster.ts';
 import { errorOf, throwIfFailed } from '../errors.ts';
-import type { TopicPartition } from '../offsets.ts';
 import { type CommitOptions, type Committer, commitOffsets, type OffsetToCommit } from './committed-offsets.ts';
 import { readAssignment, writeSubscription } from './consumer-protocol.ts';
 import { GroupLeader } from './group-leader.ts';

@@ -1,12 +1,11 @@
-import { byTopic } from '../../../protocol/by-topic.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { offsetCommitRequest, offsetCommitResponse } from '../../../protocol/schema/08-offset-commit.ts';
 import { offsetFetchRequest, offsetFetchResponse } from '../../../protocol/schema/09-offset-fetch.ts';
 import type { Decoded } from '../../../protocol/schema/table.ts';
+import { byTopic, partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../cluster.ts';
 import type { BrokerLink } from '../connection-pool.ts';
 import { throwIfFailed } from '../errors.ts';
-import { partitionName, type TopicPartition } from '../offsets.ts';
 
 const OFFSET_COMMIT = [offsetCommitRequest, offsetCommitResponse] as const;
 /** The last version that identifies topics by name. */
@@ -87,7 +86,7 @@ export function topicsToCommit(offsets: readonly OffsetToCommit[]) {
   return byTopic([...byName.values()]).map(([name, indexes]) => ({
     name,
     partitions: indexes.map((partitionIndex) => {
-      const { offset, metadata = '' } = byName.get(`${name}-${partitionIndex}`)!;
+      const { offset, metadata = '' } = byName.get(partitionName({ topic: name, partition: partitionIndex }))!;
       return { partitionIndex, committedOffset: offset, committedMetadata: metadata };
     }),
   }));

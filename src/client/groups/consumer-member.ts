@@ -1,9 +1,10 @@
-import { byTopic } from '../../../protocol/by-topic.ts';
+import { JOIN_GROUP_MEMBER_EPOCH, LEAVE_GROUP_MEMBER_EPOCH } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import {
   consumerGroupHeartbeatRequest,
   consumerGroupHeartbeatResponse,
 } from '../../../protocol/schema/68-consumer-group-heartbeat.ts';
+import { byTopic, partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import { Mutex } from '../../common/async/mutex.ts';
 import { exponentialBackoff } from '../../common/async/retry.ts';
 import type { Timer } from '../../common/platform/clock.ts';
@@ -11,7 +12,6 @@ import { randomUuid } from '../../common/platform/random.ts';
 import { type Cluster, mayPass } from '../cluster.ts';
 import type { BrokerLink } from '../connection-pool.ts';
 import { throwIfFailed } from '../errors.ts';
-import { partitionName, type TopicPartition } from '../offsets.ts';
 import { type CommitOptions, type Committer, commitOffsets, type OffsetToCommit } from './committed-offsets.ts';
 import {
   type GroupMemberOptions,
@@ -21,8 +21,6 @@ import {
 } from './member-protocol.ts';
 
 const HEARTBEAT = [consumerGroupHeartbeatRequest, consumerGroupHeartbeatResponse] as const;
-const JOINING_EPOCH = 0;
-const LEAVING_EPOCH = -1;
 /** The pause before a heartbeat is repeated that did not reach the coordinator. It doubles with each failure. */
 const RETRY_MS = 200;
 
@@ -38,7 +36,7 @@ export class ConsumerMember implements MemberProtocol {
   readonly #heartbeats: Cluster;
   readonly #options: GroupMemberOptions;
   readonly #memberId: string;
-  #epoch = JOINING_EPOCH;
+  #epoch = JOIN_GROUP_MEMBER_EPOCH;
   /** What the coordinator has assigned. */
   #assigned = NONE;
   /** What the caller reads. An entry stays the same object as long as the caller keeps its partition. */
@@ -64,7 +62,7 @@ export class ConsumerMember implements MemberProtocol {
   }
 
   get hasId(): boolean {
-    return this.#epoch !== JOINING_EPOCH;
+    return this.#epoch !== JOIN_GROUP_MEMBER_EPOCH;
   }
 
   get committer(): Committer {
@@ -139,7 +137,7 @@ export class ConsumerMember implements MemberProtocol {
       if (!hasSent) return;
       // On the connection of the heartbeats, it cannot overtake a join.
       const coordinator = await this.#heartbeats.coordinator(groupId);
-      await coordinator.send(HEARTBEAT, { groupId, memberId: this.#memberId, memberEpoch: LEAVING_EPOCH });
+      await coordinator.send(HEARTBEAT, { groupId, memberId: this.#memberId, memberEpoch: LEAVE_GROUP_MEMBER_EPOCH });
     } finally {
       this.#heartbeats.close();
     }
@@ -167,7 +165,7 @@ export class ConsumerMember implements MemberProtocol {
 
   /** The group has removed the member. It joins again when the caller has stopped reading. */
   #lose(): void {
-    this.#epoch = JOINING_EPOCH;
+    this.#epoch = JOIN_GROUP_MEMBER_EPOCH;
     this.#assigned = NONE;
     this.#timer?.cancel();
     this.#options.onJoinDue?.();

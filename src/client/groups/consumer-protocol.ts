@@ -1,12 +1,11 @@
 /** The data that classic consumers exchange in JoinGroup and SyncGroup (`ConsumerProtocol`): a version and a body. */
-import { byTopic } from '../../../protocol/by-topic.ts';
 import { decodePayload, encodeWhole } from '../../../protocol/codec.ts';
 import { consumerProtocolAssignment } from '../../../protocol/schema/records/consumer-protocol-assignment.ts';
 import { consumerProtocolSubscription } from '../../../protocol/schema/records/consumer-protocol-subscription.ts';
 import { type Decoded, type Encodable, type Message, versionRange } from '../../../protocol/schema/table.ts';
+import { byTopic, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import { DecodeError } from '../../../protocol/wire/decode-error.ts';
 import { Reader } from '../../../protocol/wire/reader.ts';
-import type { TopicPartition } from '../offsets.ts';
 
 /** The first version with owned partitions. Eager members own none when they join. */
 const VERSION = 1;

@@ -14,10 +14,10 @@ import {
   streamsGroupDescribeResponse,
 } from '../../../protocol/schema/89-streams-group-describe.ts';
 import type { Decoded, Message } from '../../../protocol/schema/table.ts';
+import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import { DecodeError } from '../../../protocol/wire/decode-error.ts';
 import type { BrokerLink } from '../connection-pool.ts';
 import { errorOf } from '../errors.ts';
-import type { TopicPartition } from '../offsets.ts';
 import { readAssignment, readSubscription } from './consumer-protocol.ts';
 
 const DESCRIBE_GROUPS = [describeGroupsRequest, describeGroupsResponse] as const;

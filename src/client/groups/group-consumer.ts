@@ -1,6 +1,6 @@
+import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import { sleep, waitAtMost } from '../../common/async/sleep.ts';
 import { type Cluster, mayPass } from '../cluster.ts';
-import { partitionName, type TopicPartition } from '../offsets.ts';
 import { PartitionReader, type PartitionReaderOptions, type ReadBatch } from '../partition-reader.ts';
 import { type CommitOptions, committedOffsets } from './committed-offsets.ts';
 import { GroupMember } from './group-member.ts';

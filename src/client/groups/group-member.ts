@@ -1,6 +1,6 @@
 import { KafkaError } from '../../../protocol/errors.ts';
+import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import { type Cluster, mayPass } from '../cluster.ts';
-import type { TopicPartition } from '../offsets.ts';
 import { ClassicMember } from './classic-member.ts';
 import type { CommitOptions, Committer, OffsetToCommit } from './committed-offsets.ts';
 import { ConsumerMember } from './consumer-member.ts';

@@ -1,13 +1,15 @@
 /** Lists and describes groups of all types, with their members and lags. */
 
+import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { listGroupsRequest, listGroupsResponse } from '../../../protocol/schema/16-list-groups.ts';
 import { deleteGroupsRequest, deleteGroupsResponse } from '../../../protocol/schema/42-delete-groups.ts';
+import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../cluster.ts';
 import type { BrokerLink } from '../connection-pool.ts';
 import { throwIfFailed } from '../errors.ts';
 import { totalOf } from '../log-dirs.ts';
-import { EARLIEST, existing, LATEST, listOffsets, partitionName, type TopicPartition } from '../offsets.ts';
+import { existing, listOffsets } from '../offsets.ts';
 import { removeQueueSettings } from '../share/queue-settings.ts';
 import { isShareGroup, shareOffsets } from '../share/share-offsets.ts';
 import { committedOffsets } from './committed-offsets.ts';
@@ -92,7 +94,7 @@ export async function deleteGroup(cluster: Cluster, groupId: string): Promise<vo
 /** A share group's lag leaves out the messages after its start offset that are done. Its partitions have several members. */
 async function shareLags(cluster: Cluster, groupId: string): Promise<Lag[]> {
   const offsets = await shareOffsets(cluster, groupId);
-  const ends = await listOffsets(cluster, await existing(cluster, offsets, { isLed: true }), LATEST);
+  const ends = await listOffsets(cluster, await existing(cluster, offsets, { isLed: true }), LATEST_TIMESTAMP);
   return offsets.map(({ topic, partition, offset, lag }) => {
     const end = ends.get(partitionName({ topic, partition })) ?? null;
     return { topic, partition, offset, end, lag, member: undefined };
@@ -159,9 +161,9 @@ export async function consumerLags(
   // The starts are read first, so that they are not beyond the ends.
   const starts = await offsetsAt(
     led.filter((each) => uncommitted.has(partitionName(each))),
-    EARLIEST,
+    EARLIEST_TIMESTAMP,
   );
-  const ends = await offsetsAt(led, LATEST);
+  const ends = await offsetsAt(led, LATEST_TIMESTAMP);
   return positions.map(({ members, offsets, partitions }) => {
     const owners = new Map(
       members.flatMap((member) => member.partitions.map((each) => [partitionName(each), member] as const)),

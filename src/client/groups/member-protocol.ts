@@ -1,5 +1,5 @@
 import { KafkaError } from '../../../protocol/errors.ts';
-import type { TopicPartition } from '../offsets.ts';
+import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { CommitOptions, Committer, OffsetToCommit } from './committed-offsets.ts';
 
 /** `max.poll.interval.ms` of the Java consumer: how long a group waits for a member to give up partitions. */

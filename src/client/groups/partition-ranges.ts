@@ -1,9 +1,7 @@
-import { byTopic } from '../../../protocol/by-topic.ts';
+import { byTopic, type TopicPartition } from '../../../protocol/topic-partition.ts';
 
 /** Partitions for people to read: `orders 0-3,7; payments 1`. Empty for none. */
-export function formatPartitions(
-  partitions: readonly { readonly topic: string; readonly partition: number }[],
-): string {
+export function formatPartitions(partitions: readonly TopicPartition[]): string {
   return byTopic(partitions)
     .sort(([a], [b]) => (a < b ? -1 : 1))
     .map(([topic, indexes]) => `${topic} ${ranges(indexes)}`)

@@ -1,5 +1,5 @@
 /** Kafka's range assignor (`RangeAssignor`), for members without racks. */
-import type { TopicPartition } from '../offsets.ts';
+import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 
 /**
  * Assigns each topic's partitions in ranges to its subscribers, sorted by id. The first members get one more if the

@@ -1,8 +1,8 @@
 /** Moves the committed offsets of a consumer group, or the start offsets of a share group, without members. */
 import { KafkaError } from '../../../protocol/errors.ts';
+import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../cluster.ts';
 import { type OffsetSpec, resolveOffsets } from '../offset-spec.ts';
-import { partitionName, type TopicPartition } from '../offsets.ts';
 import { alterShareOffsets, isShareGroup, shareOffsets } from '../share/share-offsets.ts';
 import { commitOffsets, committedOffsets } from './committed-offsets.ts';
 

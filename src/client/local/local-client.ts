@@ -1,4 +1,5 @@
 import type { Decoded, Encodable, Message as MessageTable } from '../../../protocol/schema/table.ts';
+import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { Scheduler } from '../../common/async/scheduler.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { Network } from '../../common/platform/network/network.ts';
@@ -13,7 +14,7 @@ import { requestError } from '../errors.ts';
 import { type FetchedPartition, Fetcher, type FetchOptions } from '../fetch.ts';
 import { IdempotentProducer } from '../idempotent-producer.ts';
 import type { Message } from '../messages.ts';
-import { type Isolation, listOffsetsOnce, partitionName } from '../offsets.ts';
+import { type Isolation, listOffsetsOnce } from '../offsets.ts';
 import { type ProduceOptions, Producer } from '../producer.ts';
 import type { Throttles } from '../throttles.ts';
 import {

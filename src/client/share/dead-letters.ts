@@ -1,7 +1,8 @@
 /** Gives a dead letter (KIP-1191) another chance. Kafka cannot revive a record, so it is written again. */
+import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { type Cluster, mayPass } from '../cluster.ts';
-import { ConfigResourceType, describeConfigs } from '../configs.ts';
+import { describeConfigs } from '../configs.ts';
 import { Fetcher, type Position } from '../fetch.ts';
 import type { ConsumedMessage } from '../messages.ts';
 import { Producer } from '../producer.ts';

@@ -1,6 +1,6 @@
 import { KafkaError } from '../../../protocol/errors.ts';
+import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { Clock, Timer } from '../../common/platform/clock.ts';
-import type { TopicPartition } from '../cluster.ts';
 import type { ConsumedMessage } from '../messages.ts';
 
 /** Kafka's `AcknowledgeType`. A gap is an acquired offset without a message. */

@@ -1,15 +1,14 @@
 /** The settings of a queue are configs of its share group, so they apply to the workers of all languages. */
+import { AlterConfigOp, ConfigResourceType, ConfigSource } from '../../../protocol/constants.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { sleep } from '../../common/async/sleep.ts';
 import type { Cluster } from '../cluster.ts';
-import { alterConfigs, ConfigOperation, ConfigResourceType, describeConfigs } from '../configs.ts';
+import { alterConfigs, describeConfigs } from '../configs.ts';
 import { throwIfFailed } from '../errors.ts';
 import type { Isolation } from '../offsets.ts';
 import { createTopics } from '../topics.ts';
 import { isShareGroup } from './share-offsets.ts';
 
-/** `DescribeConfigsResponse.ConfigSource.GROUP_CONFIG`: set for this group. */
-const SET_FOR_GROUP = 8;
 const BACKOFF_MODE = 'share.release.backoff.mode';
 const COPY_DEAD_LETTERS = 'errors.deadletterqueue.copy.record.enable';
 const DEAD_LETTERS_ALLOWED = 'errors.deadletterqueue.group.enable';
@@ -91,16 +90,17 @@ export async function prepareQueue(
   try {
     const current = new Map((await describeConfigs(cluster, resource)).map((config) => [config.name, config]));
     for (const [name, value] of wanted) {
-      if (current.get(name)?.configSource === SET_FOR_GROUP && current.get(name)?.value === value) changes.delete(name);
+      if (current.get(name)?.configSource === ConfigSource.GROUP_CONFIG && current.get(name)?.value === value)
+        changes.delete(name);
     }
     needsPermission = changes.size > 0;
     for (const [name, value] of defaults)
-      if (current.get(name)?.configSource !== SET_FOR_GROUP) changes.set(name, value);
+      if (current.get(name)?.configSource !== ConfigSource.GROUP_CONFIG) changes.set(name, value);
     for (const [name] of isNew ? OF_NEW_QUEUES : []) {
       const config = current.get(name);
-      if (config?.configSource === SET_FOR_GROUP && config.value !== null) recent.set(name, config.value);
+      if (config?.configSource === ConfigSource.GROUP_CONFIG && config.value !== null) recent.set(name, config.value);
     }
-    const operations = [...changes].map(([name, value]) => ({ name, value, configOperation: ConfigOperation.SET }));
+    const operations = [...changes].map(([name, value]) => ({ name, value, configOperation: AlterConfigOp.SET }));
     if (operations.length > 0) await alterConfigs(cluster, resource, operations);
   } catch (cause) {
     if (cause instanceof KafkaError && /^Unknown group config name: share\.release/.test(cause.message)) {
@@ -129,8 +129,8 @@ export async function removeQueueSettings(cluster: Cluster, groupId: string): Pr
   try {
     const keys = [...Object.values(CONFIG_OF), BACKOFF_MODE, COPY_DEAD_LETTERS];
     const removals = (await describeConfigs(cluster, resource, { keys }))
-      .filter(({ configSource }) => configSource === SET_FOR_GROUP)
-      .map(({ name }) => ({ name, value: null, configOperation: ConfigOperation.DELETE }));
+      .filter(({ configSource }) => configSource === ConfigSource.GROUP_CONFIG)
+      .map(({ name }) => ({ name, value: null, configOperation: AlterConfigOp.DELETE }));
     const isQueue = OF_NEW_QUEUES.every(([key]) => removals.some(({ name }) => name === key));
     if (isQueue) await alterConfigs(cluster, resource, removals);
   } catch (error) {
@@ -167,7 +167,7 @@ async function prepareDeadLetters(cluster: Cluster, name: string): Promise<void>
   }
   const [allowed] = await describeConfigs(cluster, resource, { keys: [DEAD_LETTERS_ALLOWED] });
   if (allowed?.value === 'true') return;
-  const change = { name: DEAD_LETTERS_ALLOWED, value: 'true', configOperation: ConfigOperation.SET };
+  const change = { name: DEAD_LETTERS_ALLOWED, value: 'true', configOperation: AlterConfigOp.SET };
   await alterConfigs(cluster, resource, [change]);
 }
 

@@ -1,15 +1,16 @@
 /** The state of a queue, from its coordinator and from the leaders of its partitions. */
 
-import { byTopic } from '../../../protocol/by-topic.ts';
+import { ConfigResourceType, EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { describeShareGroupOffsetsResponse } from '../../../protocol/schema/90-describe-share-group-offsets.ts';
 import type { Decoded } from '../../../protocol/schema/table.ts';
-import type { Cluster, TopicPartition } from '../cluster.ts';
-import { ConfigResourceType, describeConfigs } from '../configs.ts';
+import { byTopic, partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
+import type { Cluster } from '../cluster.ts';
+import { describeConfigs } from '../configs.ts';
 import { requestError } from '../errors.ts';
 import { findGroup } from '../groups/groups.ts';
 import { totalOf } from '../log-dirs.ts';
-import { EARLIEST, groupByLeader, LATEST, listOffsetsOnce, partitionName } from '../offsets.ts';
+import { groupByLeader, listOffsetsOnce } from '../offsets.ts';
 import { CONFIG_OF } from './queue-settings.ts';
 import { DESCRIBE_SHARE_OFFSETS, shareOffsets } from './share-offsets.ts';
 
@@ -124,8 +125,8 @@ async function settingsOf(cluster: Cluster, name: string) {
 async function messagesIn(cluster: Cluster, topic: string): Promise<number | null> {
   const { topics } = await cluster.metadata([topic]);
   const places = topics[0]!.partitions.map(({ partitionIndex: partition }) => ({ topic, partition }));
-  const starts = await listOffsetsOnce(cluster, places, EARLIEST);
-  const ends = await listOffsetsOnce(cluster, places, LATEST);
+  const starts = await listOffsetsOnce(cluster, places, EARLIEST_TIMESTAMP);
+  const ends = await listOffsetsOnce(cluster, places, LATEST_TIMESTAMP);
   const [start, end] = [starts, ends].map(({ found }) =>
     totalOf(places.map((each) => found.get(partitionName(each)) ?? null)),
   );

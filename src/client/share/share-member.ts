@@ -1,3 +1,4 @@
+import { JOIN_GROUP_MEMBER_EPOCH, LEAVE_GROUP_MEMBER_EPOCH } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import {
   shareGroupHeartbeatRequest,
@@ -13,8 +14,6 @@ import { Backoff } from './backoff.ts';
 import { keyOf } from './share-session.ts';
 
 const HEARTBEAT = [shareGroupHeartbeatRequest, shareGroupHeartbeatResponse] as const;
-const JOIN_EPOCH = 0;
-const LEAVE_EPOCH = -1;
 /** The pauses between heartbeats of a member without partitions. */
 const UNASSIGNED_MIN_MS = 2;
 const UNASSIGNED_MAX_MS = 500;
@@ -44,7 +43,7 @@ export class ShareMember {
   readonly #backoff: Backoff;
   /** The first assignment comes with a later heartbeat, when the state of the partitions is initialized. */
   readonly #untilAssigned: Backoff;
-  #epoch = JOIN_EPOCH;
+  #epoch = JOIN_GROUP_MEMBER_EPOCH;
   #assignment: ReadonlySet<string> = new Set();
   #hasJoined = false;
   #timer: Timer | undefined;
@@ -87,10 +86,10 @@ export class ShareMember {
   async leave(): Promise<void> {
     this.stop();
     await this.#beating;
-    if (this.#epoch === JOIN_EPOCH) return;
+    if (this.#epoch === JOIN_GROUP_MEMBER_EPOCH) return;
     const { groupId } = this.#options;
     const coordinator = await this.#cluster.coordinator(groupId);
-    await coordinator.send(HEARTBEAT, { groupId, memberId: this.memberId, memberEpoch: LEAVE_EPOCH });
+    await coordinator.send(HEARTBEAT, { groupId, memberId: this.memberId, memberEpoch: LEAVE_GROUP_MEMBER_EPOCH });
   }
 
   async #beat(): Promise<void> {
@@ -119,14 +118,14 @@ export class ShareMember {
     const memberEpoch = this.#epoch;
     const coordinator = await this.#cluster.coordinator(groupId);
     if (coordinator.versionOf(shareGroupHeartbeatRequest) === undefined) throw withoutShareGroups();
-    if (memberEpoch === JOIN_EPOCH) await beforeJoin();
+    if (memberEpoch === JOIN_GROUP_MEMBER_EPOCH) await beforeJoin();
     if (this.#isStopped) return 0;
     // With the topics, each answer has the assignment. So a lost answer does no harm.
     const body = { groupId, memberId: this.memberId, memberEpoch, subscribedTopicNames: [...topics] };
     const response = await coordinator.send(HEARTBEAT, body);
     const error = errorOf(response, `group ${groupId}`);
-    if (error !== null && memberEpoch !== JOIN_EPOCH && FORGOTTEN.includes(error.error)) {
-      this.#epoch = JOIN_EPOCH;
+    if (error !== null && memberEpoch !== JOIN_GROUP_MEMBER_EPOCH && FORGOTTEN.includes(error.error)) {
+      this.#epoch = JOIN_GROUP_MEMBER_EPOCH;
       this.#assignment = new Set();
       return 0;
     }

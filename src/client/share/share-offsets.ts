@@ -9,7 +9,8 @@ import {
   alterShareGroupOffsetsResponse,
 } from '../../../protocol/schema/91-alter-share-group-offsets.ts';
 import type { Decoded } from '../../../protocol/schema/table.ts';
-import type { Cluster, TopicPartition } from '../cluster.ts';
+import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
+import type { Cluster } from '../cluster.ts';
 import type { BrokerLink } from '../connection-pool.ts';
 import { throwIfFailed } from '../errors.ts';
 import { describeGroups } from '../groups/descriptions.ts';
@@ -84,7 +85,8 @@ export async function alterShareOffsets(
   await cluster.toCoordinator(groupId, ALTER_SHARE_OFFSETS, { groupId, topics }, (response) => {
     throwIfFailed(response, `group ${groupId}`);
     for (const { topicName, partitions } of response.responses) {
-      for (const each of partitions) throwIfFailed(each, `${topicName}-${each.partitionIndex}`);
+      for (const each of partitions)
+        throwIfFailed(each, partitionName({ topic: topicName, partition: each.partitionIndex }));
     }
   });
 }

@@ -1,13 +1,14 @@
+import { FINAL_EPOCH, INITIAL_EPOCH, ShareAcquireMode } from '../../../protocol/constants.ts';
 import { isRetriable, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import { shareFetchRequest, shareFetchResponse } from '../../../protocol/schema/78-share-fetch.ts';
 import { shareAcknowledgeRequest, shareAcknowledgeResponse } from '../../../protocol/schema/79-share-acknowledge.ts';
 import type { Decoded } from '../../../protocol/schema/table.ts';
+import { partitionName } from '../../../protocol/topic-partition.ts';
 import { sleep } from '../../common/async/sleep.ts';
 import { ConnectionError } from '../../common/net/client-socket.ts';
 import type { Cluster } from '../cluster.ts';
 import type { BrokerLink } from '../connection-pool.ts';
 import { errorOf, requestError, throwIfFailed } from '../errors.ts';
-import { partitionName } from '../offsets.ts';
 import { Unpacker } from '../unpacker.ts';
 import { recordsAt } from './acquired-records.ts';
 import { type Acknowledge, AcknowledgeType, type Delivery, Lock, type SharePartition } from './lock.ts';
@@ -16,9 +17,6 @@ const SHARE_FETCH = [shareFetchRequest, shareFetchResponse] as const;
 const SHARE_ACKNOWLEDGE = [shareAcknowledgeRequest, shareAcknowledgeResponse] as const;
 /** The first version with a strict limit of records (KIP-1206) and with renewals (KIP-1222). */
 const OLDEST_VERSION = 2;
-const RECORD_LIMIT_MODE = 1;
-const FIRST_EPOCH = 0;
-const FINAL_EPOCH = -1;
 const MAX_EPOCH = 0x7fffffff;
 const MAX_BYTES = 1024 * 1024;
 /** What is taken out of one answer. A megabyte of batches can hold a gigabyte. */
@@ -72,7 +70,7 @@ export class ShareSession {
   readonly #options: ShareSessionOptions;
   readonly #cluster: Cluster;
   #link: BrokerLink | undefined;
-  #epoch = FIRST_EPOCH;
+  #epoch = INITIAL_EPOCH;
   /** The partitions that the broker has in the session, by `keyOf`. */
   #partitions = new Map<string, SharePartition>();
   /** By `keyOf` and offset. */
@@ -127,7 +125,7 @@ export class ShareSession {
   /** Ends the session with a request, upon which the broker releases its locks. */
   async finish(): Promise<void> {
     const { groupId, memberId } = this.#options;
-    if (this.#epoch === FIRST_EPOCH) return;
+    if (this.#epoch === INITIAL_EPOCH) return;
     await this.#link?.send(SHARE_ACKNOWLEDGE, { groupId, memberId, shareSessionEpoch: FINAL_EPOCH });
   }
 
@@ -152,7 +150,7 @@ export class ShareSession {
       maxBytes: MAX_BYTES,
       maxRecords,
       batchSize: maxRecords,
-      shareAcquireMode: RECORD_LIMIT_MODE,
+      shareAcquireMode: ShareAcquireMode.RECORD_LIMIT,
       topics: byTopicId(added, (each) => [each, { partitionIndex: each.partition }]),
       forgottenTopicsData: byTopicId(removed, (each) => [each, each.partition]),
     };
@@ -160,7 +158,7 @@ export class ShareSession {
     const onClose = (failure: Error): void => {
       if (link === this.#link) this.#loseAll(failure);
     };
-    const options = body.shareSessionEpoch === FIRST_EPOCH ? { opensSession: true, onClose } : {};
+    const options = body.shareSessionEpoch === INITIAL_EPOCH ? { opensSession: true, onClose } : {};
     const response = await link.send(SHARE_FETCH, body, options);
     throwIfFailed(response, `group ${groupId}`);
     this.#partitions = wanted;
@@ -363,7 +361,7 @@ export class ShareSession {
     const link = this.#link;
     this.#link = undefined;
     link?.close();
-    this.#epoch = FIRST_EPOCH;
+    this.#epoch = INITIAL_EPOCH;
     this.#partitions = new Map();
     this.#packed = [];
     this.#loseAll(cause);

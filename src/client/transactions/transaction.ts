@@ -1,5 +1,6 @@
 import { KafkaError } from '../../../protocol/errors.ts';
 import { txnOffsetCommitRequest, txnOffsetCommitResponse } from '../../../protocol/schema/28-txn-offset-commit.ts';
+import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import { Mutex } from '../../common/async/mutex.ts';
 import type { Cluster } from '../cluster.ts';
 import type { ProduceOutcome } from '../delivery.ts';
@@ -7,7 +8,7 @@ import { throwIfFailed } from '../errors.ts';
 import { type Committer, committerFields, type OffsetToCommit, topicsToCommit } from '../groups/committed-offsets.ts';
 import type { IdempotentProducer } from '../idempotent-producer.ts';
 import type { Message } from '../messages.ts';
-import { existing, partitionName, type TopicPartition } from '../offsets.ts';
+import { existing } from '../offsets.ts';
 import { Producer } from '../producer.ts';
 
 const TXN_OFFSET_COMMIT = [txnOffsetCommitRequest, txnOffsetCommitResponse] as const;

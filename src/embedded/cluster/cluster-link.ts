@@ -1,4 +1,5 @@
 import type { Decoded, Encodable, Message as MessageTable } from '../../../protocol/schema/table.ts';
+import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { Cluster, ClusterMetadata, TopicMetadata } from '../../client/cluster.ts';
 import { mayPass } from '../../client/cluster.ts';
 import type { ProduceOutcome } from '../../client/delivery.ts';
@@ -6,7 +7,7 @@ import { type FetchedPartition, Fetcher, type FetchOptions } from '../../client/
 import { IdempotentProducer } from '../../client/idempotent-producer.ts';
 import { type LocalApi, schemasOf } from '../../client/local/local-requests.ts';
 import type { Message } from '../../client/messages.ts';
-import { type Isolation, listOffsets, partitionName } from '../../client/offsets.ts';
+import { type Isolation, listOffsets } from '../../client/offsets.ts';
 import { type ProduceOptions, Producer } from '../../client/producer.ts';
 import {
   type CreatedTopic,

@@ -1,6 +1,6 @@
 /** Configs as `/topics/{name}/configs` and `/cluster/brokers/{id}/configs` show them: what the broker says, and what the catalogue knows. */
 
-import { ConfigSource } from '../../broker/config/describe.ts';
+import { ConfigSource } from '../../../protocol/constants.ts';
 import type { DescribedConfig } from '../../client/configs.ts';
 import { ACTED_ON, ACTED_ON_OF_TOPICS } from '../../common/config/acted-on.ts';
 import { sameInOtherUnits } from '../../common/config/broker-synonyms.ts';

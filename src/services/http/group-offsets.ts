@@ -1,5 +1,5 @@
+import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import type { LocalClient } from '../../client/local/local-client.ts';
-import { EARLIEST, LATEST } from '../../client/offsets.ts';
 
 /**
  * Where a group continues in each partition of `starts`: at its committed offset, or at the start if it has none or the
@@ -13,7 +13,7 @@ export async function groupOffsets(
 ): Promise<Map<number, number>> {
   if (starts.size === 0) return new Map();
   const [earliest, latest] = await Promise.all(
-    [EARLIEST, LATEST].map((timestamp) => client.listOffsets(topic, [...starts.keys()], timestamp)),
+    [EARLIEST_TIMESTAMP, LATEST_TIMESTAMP].map((timestamp) => client.listOffsets(topic, [...starts.keys()], timestamp)),
   );
   return new Map(
     [...starts].map(([partition, start]) => {

@@ -1,9 +1,10 @@
 /** Reads a topic backwards, for `/consume` with `order=newest`. */
+import { EARLIEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import type { KafkaError } from '../../../protocol/errors.ts';
 import type { FetchedPartition } from '../../client/fetch.ts';
 import type { LocalClient } from '../../client/local/local-client.ts';
 import type { ConsumedMessage } from '../../client/messages.ts';
-import { EARLIEST, type Isolation } from '../../client/offsets.ts';
+import type { Isolation } from '../../client/offsets.ts';
 import type { Slices } from '../../common/async/scheduler.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import { messageBytes } from './messages.ts';
@@ -174,7 +175,7 @@ export class NewestReader implements MessageReader {
   async #findStart(tail: Tail, fetchOffset: number, error: KafkaError): Promise<void> {
     if (error.error !== 'OFFSET_OUT_OF_RANGE') throw error;
     const { client, topic } = this.#options;
-    tail.start = await client.listOffset(topic, tail.partition, EARLIEST);
+    tail.start = await client.listOffset(topic, tail.partition, EARLIEST_TIMESTAMP);
     if (tail.start <= fetchOffset) throw error;
   }
 

@@ -1,9 +1,9 @@
 /** Finds the messages that a request to `/consume` asks for. */
+import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { committedOffsets } from '../../client/groups/committed-offsets.ts';
 import type { LocalClient } from '../../client/local/local-client.ts';
 import { parseTime } from '../../client/offset-spec.ts';
-import { EARLIEST, LATEST } from '../../client/offsets.ts';
 import type { Slices } from '../../common/async/scheduler.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import { groupOffsets } from './group-offsets.ts';
@@ -54,8 +54,8 @@ async function newestReader(wanted: ConsumeQuery, ports: ReaderPorts): Promise<M
   const below = await startingOffsets(client, topic, offset, partitionsOf(wanted), isolation);
   const partitions = [...below.keys()];
   const [earliest, latest] = await Promise.all([
-    client.listOffsets(topic, partitions, EARLIEST),
-    offset === 'latest' ? below : client.listOffsets(topic, partitions, LATEST, isolation),
+    client.listOffsets(topic, partitions, EARLIEST_TIMESTAMP),
+    offset === 'latest' ? below : client.listOffsets(topic, partitions, LATEST_TIMESTAMP, isolation),
   ]);
   const [since, until] = await Promise.all([
     offsetsAt('since', wanted, partitions, ports),

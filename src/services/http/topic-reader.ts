@@ -1,10 +1,11 @@
 /** Reads a topic from an offset vector on, for `/consume`, server-sent events and WebSockets. */
 
+import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { FetchedPartition, FetchOptions } from '../../client/fetch.ts';
 import type { LocalClient } from '../../client/local/local-client.ts';
 import type { ConsumedMessage } from '../../client/messages.ts';
-import { EARLIEST, type Isolation, LATEST } from '../../client/offsets.ts';
+import type { Isolation } from '../../client/offsets.ts';
 import { tooLarge } from '../../client/unpacker.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import { formatOffsets, parseOffsets } from './offset-vector.ts';
@@ -192,8 +193,8 @@ export async function startingOffsets(
   if (missing !== undefined) {
     throw new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `${topic} has no partition ${missing}; it has ${all.length}`);
   }
-  if (offset === 'earliest') return client.listOffsets(topic, partitions, EARLIEST);
-  if (offset === 'latest') return client.listOffsets(topic, partitions, LATEST, isolation);
+  if (offset === 'earliest') return client.listOffsets(topic, partitions, EARLIEST_TIMESTAMP);
+  if (offset === 'latest') return client.listOffsets(topic, partitions, LATEST_TIMESTAMP, isolation);
   if (/^\d{1,16}$/.test(offset) && Number.isSafeInteger(Number(offset))) {
     if (partitions.length === 1) return new Map([[partitions[0]!, Number(offset)]]);
     throw new KafkaError('INVALID_REQUEST', `offset ${offset} needs a partition: ${topic} has ${all.length}`);
@@ -204,7 +205,8 @@ export async function startingOffsets(
     throw new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `${topic} has no partition ${stranger}; it has ${all.length}`);
   }
   const others = partitions.filter((partition) => !known.has(partition));
-  const starts = others.length === 0 ? new Map<number, number>() : await client.listOffsets(topic, others, EARLIEST);
+  const starts =
+    others.length === 0 ? new Map<number, number>() : await client.listOffsets(topic, others, EARLIEST_TIMESTAMP);
   return new Map(partitions.map((partition) => [partition, known.get(partition) ?? starts.get(partition)!]));
 }
 

@@ -1,6 +1,8 @@
+import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
+import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { Cluster, TopicMetadata } from '../../client/cluster.ts';
 import { leadersBytes, sumOf } from '../../client/log-dirs.ts';
-import { EARLIEST, LATEST, listOffsetsOnce, partitionName } from '../../client/offsets.ts';
+import { listOffsetsOnce } from '../../client/offsets.ts';
 
 /** Each is null if it is unknown for some partition: it has no leader, or the user may not see it. */
 export interface TopicSize {
@@ -19,8 +21,8 @@ export async function topicSizes(cluster: Cluster, topics: readonly TopicMetadat
   );
   const all = places.flat();
   const [{ found: earliest }, { found: latest }, bytes] = await Promise.all([
-    listOffsetsOnce(cluster, all, EARLIEST),
-    listOffsetsOnce(cluster, all, LATEST),
+    listOffsetsOnce(cluster, all, EARLIEST_TIMESTAMP),
+    listOffsetsOnce(cluster, all, LATEST_TIMESTAMP),
     leadersBytes(cluster, all),
   ]);
   return places.map((partitions) => {

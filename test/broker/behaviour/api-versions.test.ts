@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { errorName } from '../../../protocol/errors.ts';
-import { ConfigResource } from '../../../src/broker/metadata/image/image.ts';
 import * as api from '../../support/apis.ts';
 import type { RawClient } from '../../support/raw-client.ts';
 import { startTestBroker, WITH_CONTROLLER } from '../../support/test-broker.ts';
@@ -43,7 +43,7 @@ describe('the APIs that ApiVersions lists', () => {
       client.request(api.incrementalAlterConfigs, 1, {
         resources: [
           {
-            resourceType: ConfigResource.CLIENT_METRICS,
+            resourceType: ConfigResourceType.CLIENT_METRICS,
             resourceName: 'all',
             configs: [{ name: 'metrics', configOperation, value: configOperation === 0 ? '*' : null }],
           },

@@ -3,9 +3,8 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
+import { AlterConfigOp, ConfigResourceType } from '../../../protocol/constants.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';
-import { AlterConfigOp } from '../../../src/broker/metadata/controller-requests.ts';
-import { ConfigResource } from '../../../src/broker/metadata/image/image.ts';
 import * as api from '../../support/apis.ts';
 import { startTestBroker } from '../../support/test-broker.ts';
 
@@ -17,7 +16,7 @@ it('a cordoned log dir keeps its replicas and gets no new ones', async () => {
   const client = await samsa.connect();
   const cordon = async (value: string) => {
     const configs = [{ name: 'cordoned.log.dirs', configOperation: AlterConfigOp.SET, value }];
-    const resources = [{ resourceType: ConfigResource.BROKER, resourceName: '1', configs }];
+    const resources = [{ resourceType: ConfigResourceType.BROKER, resourceName: '1', configs }];
     return (await client.request(api.incrementalAlterConfigs, 1, { resources })).responses[0]!.errorCode;
   };
   const create = async (name: string, assignments?: { partitionIndex: number; brokerIds: number[] }[]) => {

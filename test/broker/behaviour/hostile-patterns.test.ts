@@ -1,10 +1,10 @@
 /** Every interface that takes a pattern runs it in the broker's sandbox, with real threads (ADR 0076). */
 import { expect, test } from 'vitest';
 import { AclOperation, ResourceType } from '../../../protocol/acls.ts';
+import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { alterConfigsRequest, alterConfigsResponse } from '../../../protocol/schema/33-alter-configs.ts';
 import { matchTopics } from '../../../src/admin/topic-patterns.ts';
-import { ConfigResource } from '../../../src/broker/metadata/image/image.ts';
 import type { Cluster } from '../../../src/client/cluster.ts';
 import { ALICE, allowAlice, ask, startSasl, WITH_ACLS } from '../../services/http/logins.ts';
 import { startHttp } from '../../services/http/support.ts';
@@ -46,7 +46,7 @@ test('ListTransactions, client metrics, searches and the REST Proxy refuse an ex
   expect(listed.errorCode).toBe(ErrorCode.INVALID_REGULAR_EXPRESSION);
 
   const configs = [{ name: 'match', value: `client_id=${pattern}` }];
-  const resources = [{ resourceType: ConfigResource.CLIENT_METRICS, resourceName: 's', configs }];
+  const resources = [{ resourceType: ConfigResourceType.CLIENT_METRICS, resourceName: 's', configs }];
   for (const altered of [
     await client.request(api.incrementalAlterConfigs, 1, { resources }),
     await client.request([alterConfigsRequest, alterConfigsResponse], 2, { resources }),

@@ -1,6 +1,6 @@
 /** How nodes with empty directories become a cluster, and voters of its quorum. */
 import { describe, expect, it } from 'vitest';
-import { ConfigSource } from '../../../src/broker/config/describe.ts';
+import { ConfigSource } from '../../../protocol/constants.ts';
 import { loadBrokerConfig } from '../../../src/broker/config/load-broker-config.ts';
 import { otherControllers } from '../../../src/broker/node/first-start.ts';
 import { NewNodes } from '../../simulation/new-nodes.ts';

@@ -1,12 +1,12 @@
 /** Streams groups (KIP-1071) over the wire. Expected errors and messages are those of Apache Kafka. */
 import { expect, it } from 'vitest';
 import { AclOperation, CLUSTER_NAME, ResourceType } from '../../../protocol/acls.ts';
+import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import {
   shareGroupHeartbeatRequest,
   shareGroupHeartbeatResponse,
 } from '../../../protocol/schema/76-share-group-heartbeat.ts';
-import { ConfigResource } from '../../../src/broker/metadata/image/image.ts';
 import * as api from '../../support/apis.ts';
 import { eventually } from '../../support/eventually.ts';
 import { startTestBroker } from '../../support/test-broker.ts';
@@ -55,7 +55,7 @@ it('the broker creates internal topics, with a permission for them alone, and th
     topology: { subtopologies: [{ stateChangelogTopics: [{ name: 'store', partitions: 2 }] }] },
   });
   const resources = [
-    { resourceType: ConfigResource.TOPIC, resourceName: 'store', configurationKeys: ['cleanup.policy'] },
+    { resourceType: ConfigResourceType.TOPIC, resourceName: 'store', configurationKeys: ['cleanup.policy'] },
   ];
   const { results } = await client.request(api.describeConfigs, 4, { resources });
   expect(results[0]?.configs).toMatchObject([{ value: 'compact' }]);
@@ -133,7 +133,7 @@ it("a group's configs take the place of the broker's", async () => {
     { name: 'streams.rack.aware.assignment.tags', value: 'row, shelf' },
     { name: 'streams.task.offset.interval.ms', value: '20000' },
   ];
-  const resources = [{ resourceType: ConfigResource.GROUP, resourceName: 'g', configs }];
+  const resources = [{ resourceType: ConfigResourceType.GROUP, resourceName: 'g', configs }];
   await client.request(api.incrementalAlterConfigs, 1, { resources });
   expect((await missingTags())?.statusDetail).toContain('[row, shelf]');
   expect(await join()).toMatchObject({ taskOffsetIntervalMs: 20_000, acceptableRecoveryLag: 10_000 });

@@ -1,13 +1,8 @@
 import { gzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
+import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';
-import {
-  ConfigResource,
-  configKey,
-  emptyImage,
-  type MetadataImage,
-  makeImage,
-} from '../../../src/broker/metadata/image/image.ts';
+import { configKey, emptyImage, type MetadataImage, makeImage } from '../../../src/broker/metadata/image/image.ts';
 import { ClientMetrics } from '../../../src/broker/node/metrics/client-metrics.ts';
 import { SimulatedClock } from '../../../src/common/platform/clock.ts';
 import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
@@ -34,7 +29,7 @@ type Subscriptions = Record<string, Record<string, string>>;
 function withSubscriptions(subscriptions: Subscriptions): MetadataImage {
   const configsByResource = new Map(
     Object.entries(subscriptions).map(([name, configs]) => [
-      configKey(ConfigResource.CLIENT_METRICS, name),
+      configKey(ConfigResourceType.CLIENT_METRICS, name),
       new Map(Object.entries(configs)),
     ]),
   );
@@ -203,7 +198,7 @@ describe('telemetry through the wire', () => {
     await raw.request(api.incrementalAlterConfigs, 1, {
       resources: [
         {
-          resourceType: ConfigResource.CLIENT_METRICS,
+          resourceType: ConfigResourceType.CLIENT_METRICS,
           resourceName: 'sub',
           configs: [
             { name: 'metrics', configOperation: 0, value: 'a.' },

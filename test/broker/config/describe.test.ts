@@ -2,9 +2,9 @@
 import { readFileSync } from 'node:fs';
 import { gunzipSync } from 'node:zlib';
 import { describe, expect, test } from 'vitest';
+import { ConfigSource } from '../../../protocol/constants.ts';
 import {
   type ConfigEntry,
-  ConfigSource,
   type DynamicConfigs,
   describeBrokerConfigs,
   describeClusterConfigs,

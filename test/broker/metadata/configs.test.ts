@@ -1,10 +1,9 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { AlterConfigOp } from '../../../src/broker/metadata/controller-requests.ts';
-import { ConfigResource } from '../../../src/broker/metadata/image/image.ts';
+import { AlterConfigOp, ConfigResourceType } from '../../../protocol/constants.ts';
 import { requestsTo } from '../../support/controller.ts';
 import { TestNode } from './test-node.ts';
 
-const { TOPIC, BROKER, BROKER_LOGGER, CLIENT_METRICS, GROUP } = ConfigResource;
+const { TOPIC, BROKER, BROKER_LOGGER, CLIENT_METRICS, GROUP } = ConfigResourceType;
 const { SET, DELETE, APPEND, SUBTRACT } = AlterConfigOp;
 
 let test: TestNode;

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { ConfigResource } from '../../../src/broker/metadata/image/image.ts';
+import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { decodeRecord } from '../../../src/broker/metadata/image/records.ts';
 import { parseCheckpoint } from '../../../src/broker/raft/checkpoint.ts';
 import { golden } from './golden.ts';
@@ -43,10 +43,10 @@ describe('a data directory that Apache Kafka wrote', () => {
       expect(found?.id).toBe(topic.id);
       expect(image.topicsById.get(topic.id)).toBe(found);
       expect([...(found?.partitions.keys() ?? [])]).toEqual(Array.from({ length: topic.partitions }, (_, i) => i));
-      expect(Object.fromEntries(image.configs(ConfigResource.TOPIC, name))).toEqual(topic.configs);
+      expect(Object.fromEntries(image.configs(ConfigResourceType.TOPIC, name))).toEqual(topic.configs);
     }
     expect(image.nextProducerId).toBe(1000);
-    expect(image.configs(ConfigResource.BROKER, '').get('log.cleaner.threads')).toBe('2');
+    expect(image.configs(ConfigResourceType.BROKER, '').get('log.cleaner.threads')).toBe('2');
   });
 
   it('stands where the controlled shutdown left it: no leader, one leader epoch further', async () => {

@@ -1,10 +1,9 @@
 /** What the controller decides when there is more than the broker of its own node. Expected values: Kafka's controller. */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { AlterConfigOp, ConfigResourceType } from '../../../protocol/constants.ts';
 import { registerBroker } from '../../../src/broker/metadata/control/broker-control.ts';
 import { brokerHeartbeat } from '../../../src/broker/metadata/control/broker-heartbeat.ts';
-import { AlterConfigOp } from '../../../src/broker/metadata/controller-requests.ts';
 import { supportedFeatures } from '../../../src/broker/metadata/features.ts';
-import { ConfigResource } from '../../../src/broker/metadata/image/image.ts';
 import type { MetadataNode } from '../../../src/broker/metadata/metadata-node.ts';
 import { requestsTo } from '../../support/controller.ts';
 import { config, TestNode } from './test-node.ts';
@@ -282,7 +281,7 @@ describe('a partition without a leader', () => {
     await pass(config.brokerSessionTimeoutMs * 2);
     expect(partition()).toMatchObject({ leader: -1, elr: [SECOND] });
     const configs = [{ name: 'unclean.leader.election.enable', configOperation: AlterConfigOp.SET, value: 'true' }];
-    const topic = { resourceType: ConfigResource.TOPIC, resourceName: 'orders', configs };
+    const topic = { resourceType: ConfigResourceType.TOPIC, resourceName: 'orders', configs };
     await requestsTo(node.controller).incrementalAlterConfigs([topic], false);
     expect(partition().leader).toBe(-1);
     expect(node.controller.uncleanElections).toBe(0);

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { ZERO_UUID } from '../../../protocol/wire/uuid-text.ts';
 import type { CreatableTopic, CreatedTopic } from '../../../src/broker/metadata/controller-requests.ts';
-import { ConfigResource } from '../../../src/broker/metadata/image/image.ts';
 import { requestsTo } from '../../support/controller.ts';
 import { TestNode } from './test-node.ts';
 
@@ -215,7 +215,7 @@ describe('deleteTopics', () => {
     ]);
     expect(test.node.image().topicsByName.size).toBe(0);
     expect(test.node.image().topicsById.size).toBe(0);
-    expect(test.node.image().configs(ConfigResource.TOPIC, 'a').size).toBe(0);
+    expect(test.node.image().configs(ConfigResourceType.TOPIC, 'a').size).toBe(0);
   });
 
   it('refuses unknown and repeated topics, and those with both name and id', async () => {

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
+import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { Coordinators } from '../../../src/broker/coordinator/coordinators.ts';
-import { ConfigResource, emptyImage } from '../../../src/broker/metadata/image/image.ts';
+import { emptyImage } from '../../../src/broker/metadata/image/image.ts';
 import { ImageBuilder } from '../../../src/broker/metadata/image/image-builder.ts';
 import { metadataRecord } from '../../../src/broker/metadata/image/records.ts';
 import { BrokerMetadata } from '../../../src/broker/node/broker-metadata.ts';
@@ -34,7 +35,7 @@ async function updatesAfter(...resources: readonly (readonly [type: number, name
 }
 
 it('a changed config updates what inherits it, once', async () => {
-  const { TOPIC, BROKER, GROUP } = ConfigResource;
+  const { TOPIC, BROKER, GROUP } = ConfigResourceType;
   expect(await updatesAfter([TOPIC, 'b'])).toEqual(['b']);
   expect(await updatesAfter([TOPIC, 'c'], [TOPIC, 'a'])).toEqual(['c', 'a']);
   expect(await updatesAfter([TOPIC, 'deleted'], [GROUP, 'a'])).toEqual([]);

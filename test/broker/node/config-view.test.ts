@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
+import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { loadBrokerConfig } from '../../../src/broker/config/load-broker-config.ts';
-import { ConfigResource, configKey, emptyImage, makeImage } from '../../../src/broker/metadata/image/image.ts';
+import { configKey, emptyImage, makeImage } from '../../../src/broker/metadata/image/image.ts';
 import { ConfigView } from '../../../src/broker/node/config/config-view.ts';
 import { brokerKeys } from '../../../src/common/config/catalogue/broker.ts';
 import type { ConfigKey } from '../../../src/common/config/catalogue/key.ts';
@@ -19,7 +20,7 @@ const VALUES = [
 function brokerWith(configs: ReadonlyMap<string, string>, logger = silentLogger): ConfigView {
   const view = new ConfigView(config, { levels: () => new Map() }, logger);
   const { configs: _, ...fields } = emptyImage('cluster');
-  const configsByResource = new Map([[configKey(ConfigResource.BROKER, '1'), configs]]);
+  const configsByResource = new Map([[configKey(ConfigResourceType.BROKER, '1'), configs]]);
   view.follow(() => makeImage({ ...fields, configsByResource }));
   return view;
 }
@@ -27,7 +28,7 @@ function brokerWith(configs: ReadonlyMap<string, string>, logger = silentLogger)
 function isTaken(name: string, value: string): boolean {
   const { controllerConfig } = brokerWith(new Map());
   try {
-    controllerConfig.validateConfigs(ConfigResource.BROKER, '1', new Map([[name, value]]));
+    controllerConfig.validateConfigs(ConfigResourceType.BROKER, '1', new Map([[name, value]]));
     return true;
   } catch (failure) {
     expect(failure, `${name}=${value}`).toBeInstanceOf(KafkaError);
@@ -45,7 +46,11 @@ describe('a running broker', () => {
         const ignored: unknown[] = [];
         const logger = { ...silentLogger, error: (about: unknown) => void ignored.push(about) };
         const view = brokerWith(new Map([[name, value]]), logger);
-        const use = () => [view.defaultLogConfig(), view.cleanerConfig(), view.describe(ConfigResource.BROKER, '1')];
+        const use = () => [
+          view.defaultLogConfig(),
+          view.cleanerConfig(),
+          view.describe(ConfigResourceType.BROKER, '1'),
+        ];
         expect(use, `${name}=${value}`).not.toThrow();
         expect(ignored, `${name}=${value}`).toEqual([]);
       }

@@ -1,7 +1,8 @@
 /** A broker in virtual time with the topic `jobs` and the share group `workers`, whose state is initialized. */
 
+import { AlterConfigOp, ConfigResourceType } from '../../../protocol/constants.ts';
 import type { Cluster } from '../../../src/client/cluster.ts';
-import { alterConfigs, ConfigOperation, ConfigResourceType } from '../../../src/client/configs.ts';
+import { alterConfigs } from '../../../src/client/configs.ts';
 import { throwIfFailed } from '../../../src/client/errors.ts';
 import { Fetcher } from '../../../src/client/fetch.ts';
 import type { Message } from '../../../src/client/messages.ts';
@@ -71,7 +72,7 @@ export class Scene {
     const changes = Object.entries(configs).map(([name, value]) => ({
       name,
       value,
-      configOperation: ConfigOperation.SET,
+      configOperation: AlterConfigOp.SET,
     }));
     await alterConfigs(this.client, { type: ConfigResourceType.GROUP, name: GROUP }, changes);
   }

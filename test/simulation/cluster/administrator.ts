@@ -1,7 +1,7 @@
 /** Creates and deletes topics, moves replicas between brokers, and elects leaders. */
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
+import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../../src/client/cluster.ts';
-import type { TopicPartition } from '../../../src/client/offsets.ts';
 import { ConnectionError } from '../../../src/common/net/client-socket.ts';
 import * as api from '../../support/apis.ts';
 import type { TroubledCluster } from './troubled-cluster.ts';

@@ -1,6 +1,7 @@
 /** Changes of topics, features and nodes that meet trouble. */
 import { expect, test } from 'vitest';
 import { AclOperation, AclPermission, PatternType, ResourceType } from '../../../protocol/acls.ts';
+import { ConfigResourceType } from '../../../protocol/constants.ts';
 import type { RunEvent } from '../../../src/admin/balance.ts';
 import { changeFeatures } from '../../../src/admin/nodes/features.ts';
 import { planNodeRemoval, removeNode } from '../../../src/admin/nodes/removal.ts';
@@ -9,7 +10,6 @@ import { electLeaders } from '../../../src/admin/partitions.ts';
 import { executeReassignments } from '../../../src/admin/reassignments.ts';
 import { alterReassignments } from '../../../src/admin/replicas.ts';
 import { changeTopics, planTopicChanges } from '../../../src/admin/topic-changes.ts';
-import { ConfigResourceType } from '../../../src/client/configs.ts';
 import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
 import * as api from '../../support/apis.ts';
 import { GrowingCluster, INTERVAL_MS, loginOf, ORDERS, SECURED, threeNodes } from './growing-cluster.ts';

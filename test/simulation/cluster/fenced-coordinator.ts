@@ -2,7 +2,9 @@
  * A transaction coordinator falls silent while its marker is on the way. The next coordinator ends the transaction, and the
  * producer begins another one. Then the first marker arrives, and must not end that one.
  */
-import { LATEST, listOffsets, partitionName } from '../../../src/client/offsets.ts';
+import { LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
+import { partitionName } from '../../../protocol/topic-partition.ts';
+import { listOffsets } from '../../../src/client/offsets.ts';
 import { partitionForKey } from '../../../src/common/collections/java-hash.ts';
 import { Violation } from '../../broker/raft/simulation/safety.ts';
 import * as api from '../../support/apis.ts';
@@ -43,7 +45,7 @@ export async function runFencedCoordinator(seed: number): Promise<void> {
   world.network.isolate(machine.name);
   await world.finish(producer.send(place, ['second']));
   const stableEnd = async (): Promise<number | undefined> => {
-    const ends = await world.finish(listOffsets(client, [place], LATEST, 'read_committed'));
+    const ends = await world.finish(listOffsets(client, [place], LATEST_TIMESTAMP, 'read_committed'));
     return ends.get(partitionName(place));
   };
   const before = await stableEnd();

@@ -2,6 +2,8 @@
 // Brokers load these when they need them. Virtual time would not wait for the files.
 import '../../../src/broker/node/requests/sasl-listener.ts';
 import '../../../src/broker/node/balancing/auto-balancer.ts';
+import { AlterConfigOp, ConfigResourceType, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
+import { partitionName } from '../../../protocol/topic-partition.ts';
 import { clusterHealth } from '../../../src/admin/health/cluster-health.ts';
 import { loadBrokerConfig } from '../../../src/broker/config/load-broker-config.ts';
 import { isReassigning } from '../../../src/broker/metadata/control/reassignment.ts';
@@ -10,8 +12,8 @@ import { Broker } from '../../../src/broker/node/broker.ts';
 import { ControllerNode } from '../../../src/broker/node/controller-node.ts';
 import { clientConfig } from '../../../src/client/client-config.ts';
 import { Cluster } from '../../../src/client/cluster.ts';
-import { alterConfigs, ConfigOperation, ConfigResourceType } from '../../../src/client/configs.ts';
-import { LATEST, listOffsets, partitionName } from '../../../src/client/offsets.ts';
+import { alterConfigs } from '../../../src/client/configs.ts';
+import { listOffsets } from '../../../src/client/offsets.ts';
 import { PartitionReader } from '../../../src/client/partition-reader.ts';
 import { Producer } from '../../../src/client/producer.ts';
 import type { SimulatedMachine } from '../../../src/common/platform/simulation/simulated-machine.ts';
@@ -207,13 +209,13 @@ export class GrowingCluster extends World {
     const partitions = this.partitions.map(({ partition }) => ({ topic: ORDERS, partition }));
     const recorder = new Recorder();
     let isOver = false;
-    const writing = listOffsets(this.client, partitions, LATEST).then(async (starts) => {
+    const writing = listOffsets(this.client, partitions, LATEST_TIMESTAMP).then(async (starts) => {
       await new OrdinaryClients({ world: this, recorder, topic: ORDERS, partitions }).write('writer', -1, () => isOver);
       return starts;
     });
     const readAll = async (): Promise<Read[]> => {
       const starts = await writing;
-      const ends = await listOffsets(this.client, partitions, LATEST);
+      const ends = await listOffsets(this.client, partitions, LATEST_TIMESTAMP);
       const reader = new PartitionReader(this.newClient());
       reader.assign(partitions.map((each) => ({ ...each, offset: 0 })));
       const reads: Read[] = [];
@@ -241,7 +243,7 @@ export class GrowingCluster extends World {
   /** Sets a config of one broker, or of all. */
   configure(name: string, value: string, broker: number | '' = ''): Promise<void> {
     const resource = { type: ConfigResourceType.BROKER, name: `${broker}` };
-    const changes = [{ name, value, configOperation: ConfigOperation.SET }];
+    const changes = [{ name, value, configOperation: AlterConfigOp.SET }];
     return this.finish(this.client.retrying(() => alterConfigs(this.client, resource, changes)));
   }
 

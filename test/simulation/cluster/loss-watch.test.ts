@@ -1,6 +1,7 @@
 /** The excuse for a loss after a last-known-leader election, and the losses that it does not cover. */
 import { expect, it } from 'vitest';
-import { LATEST, listOffsets } from '../../../src/client/offsets.ts';
+import { LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
+import { listOffsets } from '../../../src/client/offsets.ts';
 import { Producer } from '../../../src/client/producer.ts';
 import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
 import { imageOf, LOG_DIR, SOON_MS } from '../broker-cluster.ts';
@@ -43,7 +44,7 @@ it('excuses exactly the unflushed records that the last known leader lost with i
     await produce(world);
     for (const machine of world.machines) world.crash(machine, true);
     await recovered(world);
-    end = (await world.finish(listOffsets(world.newClient(), [{ topic: TOPIC, partition: 0 }], LATEST))).get(
+    end = (await world.finish(listOffsets(world.newClient(), [{ topic: TOPIC, partition: 0 }], LATEST_TIMESTAMP))).get(
       PARTITION,
     )!;
     const gone = Array.from({ length: RECORDS - end }, (_, i) => end + i);

@@ -1,7 +1,7 @@
 /** Clients without transactions: producers with acks=all and acks=1, readers of uncommitted messages, and a group. */
 import { KafkaError } from '../../../protocol/errors.ts';
+import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import { GroupConsumer } from '../../../src/client/groups/group-consumer.ts';
-import { partitionName, type TopicPartition } from '../../../src/client/offsets.ts';
 import { PartitionReader } from '../../../src/client/partition-reader.ts';
 import { Producer } from '../../../src/client/producer.ts';
 import { ConnectionError } from '../../../src/common/net/client-socket.ts';

@@ -3,16 +3,12 @@
  * and the cluster must become whole, with all that it promised.
  */
 import { isDeepStrictEqual } from 'node:util';
+import { AlterConfigOp, ConfigResourceType, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
+import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { MetadataImage } from '../../../src/broker/metadata/image/image.ts';
-import { alterConfigs, ConfigOperation, ConfigResourceType } from '../../../src/client/configs.ts';
-import {
-  type Isolation,
-  LATEST,
-  listOffsets,
-  partitionName,
-  type TopicPartition,
-} from '../../../src/client/offsets.ts';
+import { alterConfigs } from '../../../src/client/configs.ts';
+import { type Isolation, listOffsets } from '../../../src/client/offsets.ts';
 import { PartitionReader } from '../../../src/client/partition-reader.ts';
 import type { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
 import { Violation } from '../../broker/raft/simulation/safety.ts';
@@ -112,7 +108,7 @@ async function prepare(size: number, variant: Variant): Promise<ReadonlyMap<numb
   const minIsr = {
     name: 'min.insync.replicas',
     value: String(MIN_ISR),
-    configOperation: ConfigOperation.SET,
+    configOperation: AlterConfigOp.SET,
   };
   await world.finish(alterConfigs(client, { type: ConfigResourceType.BROKER, name: '' }, [minIsr]));
   for (const name of [ORDERS, COPIES]) {
@@ -212,7 +208,7 @@ export async function runCluster(seed: number, troubleMs = TROUBLE_MS, variant =
     orders.filter((each) => intact.includes(each)),
     CALM_MS,
   );
-  const ends = await world.finish(listOffsets(world.newClient(), copied, LATEST));
+  const ends = await world.finish(listOffsets(world.newClient(), copied, LATEST_TIMESTAMP));
   await world.until('everything is copied', () => transactional.hasCopied(ends), CALM_MS);
   const consumable = await readAll(world, recorder, 'read_uncommitted', orders);
   const isConsumed = (): boolean =>
@@ -323,7 +319,7 @@ async function readAll(
   const client = world.newClient();
   const reads: Read[] = [];
   const reader = new PartitionReader(client, { isolation });
-  const left = await world.finish(listOffsets(client, partitions, LATEST));
+  const left = await world.finish(listOffsets(client, partitions, LATEST_TIMESTAMP));
   reader.assign(partitions.map((each) => ({ ...each, offset: 0 })));
   const read = async (): Promise<void> => {
     while (left.size > 0) {

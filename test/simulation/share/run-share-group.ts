@@ -2,9 +2,10 @@
  * The history of a share group: a producer and workers use a cluster while machines, disks and links fail. Then everything
  * works again, except for one worker that freezes, and the group must finish every record.
  */
+import { AlterConfigOp, ConfigResourceType } from '../../../protocol/constants.ts';
 import { type RecordHeader, records } from '../../../protocol/records/batch.ts';
 import type { Cluster } from '../../../src/client/cluster.ts';
-import { alterConfigs, ConfigOperation, ConfigResourceType } from '../../../src/client/configs.ts';
+import { alterConfigs } from '../../../src/client/configs.ts';
 import { throwIfFailed } from '../../../src/client/errors.ts';
 import { Fetcher } from '../../../src/client/fetch.ts';
 import { Producer } from '../../../src/client/producer.ts';
@@ -191,7 +192,7 @@ async function prepare(): Promise<NonNullable<typeof prepared>> {
   await world.boot(IDS, undefined, SETTINGS);
   const client = world.newClient();
   const set = (type: number, name: string, configs: Readonly<Record<string, string | undefined>>) => {
-    const { SET } = ConfigOperation;
+    const { SET } = AlterConfigOp;
     const changes = Object.entries(configs).map(([key, value]) => ({
       name: key,
       value: `${value}`,

@@ -1,10 +1,10 @@
 /** The store fails, and brokers die in the middle of their work. Nothing is lost, and nothing is left behind. */
 import { describe, expect, it } from 'vitest';
+import { EARLIEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import { tierFindings } from '../../../src/admin/tiers.ts';
 import type { StoreFaults } from '../../../src/broker/tier/stores/simulated-store.ts';
-import { EARLIEST } from '../../../src/client/offsets.ts';
 import * as api from '../../support/apis.ts';
 import { MINUTE_MS, TIER_SETTINGS, TieredCluster, TOPIC } from './tiered-cluster.ts';
 
@@ -149,7 +149,7 @@ it('a broker without a store says so, serves its local records, and deletes none
   expect(await without.within(tierFindings(without.client, [1]))).toMatchObject([
     { advice: expect.stringContaining('set samsa.remote.storage'), topics: [TOPIC] },
   ]);
-  expect([await without.offset(EARLIEST), without.log().localStartOffset]).toEqual([0, 4]);
+  expect([await without.offset(EARLIEST_TIMESTAMP), without.log().localStartOffset]).toEqual([0, 4]);
   expect((await without.fetch([0]))[0]!.errorCode).toBe(ErrorCode.REPLICA_NOT_AVAILABLE);
   expect((await without.fetch([4]))[0]!.values).not.toEqual([]);
   await without.within(without.nodes[0]!.broker.stop());

@@ -1,10 +1,11 @@
 /** Damage, crashes and changes of settings that must neither cost tiered records nor leave objects behind. */
 
 import { expect, it } from 'vitest';
+import { AlterConfigOp, ConfigResourceType } from '../../../protocol/constants.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import { createPartitionsRequest, createPartitionsResponse } from '../../../protocol/schema/37-create-partitions.ts';
-import { alterConfigs, ConfigOperation, ConfigResourceType } from '../../../src/client/configs.ts';
+import { alterConfigs } from '../../../src/client/configs.ts';
 import type { SimulatedMachine } from '../../../src/common/platform/simulation/simulated-machine.ts';
 import * as api from '../../support/apis.ts';
 import { reassign } from '../../support/reassign.ts';
@@ -23,7 +24,7 @@ it('a tiered topic keeps its records when compaction becomes the default of the 
   const world = await TieredCluster.start();
   await world.write(9);
   await world.tiered();
-  const change = { name: 'log.cleanup.policy', value: 'compact', configOperation: ConfigOperation.SET };
+  const change = { name: 'log.cleanup.policy', value: 'compact', configOperation: AlterConfigOp.SET };
   await world.within(alterConfigs(world.client, { type: ConfigResourceType.BROKER, name: '' }, [change]));
   await world.run(MINUTE_MS);
   expect(await world.readAll()).toEqual(world.written[0]);

@@ -1,10 +1,10 @@
 /** Readers get records from the store as they get local ones. */
 
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { EARLIEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { Cluster } from '../../../src/client/cluster.ts';
 import { Fetcher } from '../../../src/client/fetch.ts';
-import { EARLIEST } from '../../../src/client/offsets.ts';
 import { ConnectionError } from '../../../src/common/net/client-socket.ts';
 import * as api from '../../support/apis.ts';
 import { reassign } from '../../support/reassign.ts';
@@ -26,7 +26,7 @@ it('sealed segments move to the store, and are found by offset and by time, also
     await world.run(40_000);
     expect(await world.readAll()).toEqual(world.written[0]);
     const offsets = [];
-    const asked = [EARLIEST, EARLIEST_LOCAL, LATEST_TIERED, EARLIEST_PENDING_UPLOAD, MAX_TIMESTAMP];
+    const asked = [EARLIEST_TIMESTAMP, EARLIEST_LOCAL, LATEST_TIERED, EARLIEST_PENDING_UPLOAD, MAX_TIMESTAMP];
     for (const timestamp of [...asked, first + 45, first + 125, first + 501])
       offsets.push(await world.offset(timestamp));
     expect(offsets).toEqual([0, 12, 11, 12, 6, 5, 6, -1]);

@@ -1,8 +1,8 @@
 /** When segments are copied, and when they leave the disk and the store. A segment has four records and 1,080 bytes. */
 import { expect, it } from 'vitest';
+import { EARLIEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { deleteRecords } from '../../../src/admin/partitions.ts';
-import { EARLIEST } from '../../../src/client/offsets.ts';
 import { MINUTE_MS, TieredCluster, TOPIC } from './tiered-cluster.ts';
 
 const starts = (world: TieredCluster): number[] => [world.log().logStartOffset, world.log().localStartOffset];
@@ -46,7 +46,7 @@ it('DeleteRecords deletes whole remote segments, and the log start survives a cr
   // The checkpoint was not written yet. So the log begins with the first record that the store still has.
   world.crash(world.machines[0]!, false);
   await world.run(MINUTE_MS);
-  expect(await world.offset(EARLIEST)).toBe(4);
+  expect(await world.offset(EARLIEST_TIMESTAMP)).toBe(4);
   await world.within(deleteRecords(world.client, [{ topic: TOPIC, partition: 0 }], 6));
   world.restart(world.leader());
   await world.run(MINUTE_MS);

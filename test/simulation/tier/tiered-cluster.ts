@@ -1,14 +1,19 @@
 /** Brokers with a simulated store, and what tests of tiered storage ask of them. */
 import { setImmediate } from 'node:timers/promises';
+import {
+  AlterConfigOp,
+  ConfigResourceType,
+  EARLIEST_TIMESTAMP,
+  LATEST_TIMESTAMP,
+} from '../../../protocol/constants.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { allBatches, records } from '../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import type { Encodable } from '../../../protocol/schema/table.ts';
 import type { Log } from '../../../src/broker/log/log.ts';
 import type { Cluster } from '../../../src/client/cluster.ts';
-import { alterConfigs, ConfigOperation, ConfigResourceType } from '../../../src/client/configs.ts';
+import { alterConfigs } from '../../../src/client/configs.ts';
 import { throwIfFailed } from '../../../src/client/errors.ts';
-import { EARLIEST, LATEST } from '../../../src/client/offsets.ts';
 import type { MetricFamily } from '../../../src/common/metrics/metric-family.ts';
 import * as api from '../../support/apis.ts';
 import { BrokerCluster, imageOf, type Node } from '../broker-cluster.ts';
@@ -142,8 +147,8 @@ export class TieredCluster extends BrokerCluster {
   /** The values of partition 0 from the log start on, by offset. */
   async readAll(node = this.leader()): Promise<Map<number, string>> {
     const found = new Map<number, string>();
-    const end = await this.offset(LATEST);
-    let offset = await this.offset(EARLIEST);
+    const end = await this.offset(LATEST_TIMESTAMP);
+    let offset = await this.offset(EARLIEST_TIMESTAMP);
     for (let tries = 0; offset < end && tries < 1000; tries++) {
       const { values } = (await this.fetch([offset], {}, node))[0]!;
       for (const [at, value] of values) found.set(at, value);
@@ -174,7 +179,7 @@ export class TieredCluster extends BrokerCluster {
     const changes = Object.entries(configs).map(([key, value]) => ({
       name: key,
       value,
-      configOperation: ConfigOperation.SET,
+      configOperation: AlterConfigOp.SET,
     }));
     return this.within(alterConfigs(this.client, { type: ConfigResourceType.TOPIC, name }, changes));
   }

@@ -2,7 +2,9 @@
  * A history: producers with transactions, zombies, copiers and readers use brokers that are killed, lose power and lose
  * connections. Brokers flush before they answer.
  */
-import { LATEST, listOffsets, partitionName } from '../../../src/client/offsets.ts';
+import { LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
+import { partitionName } from '../../../protocol/topic-partition.ts';
+import { listOffsets } from '../../../src/client/offsets.ts';
 import { PartitionReader } from '../../../src/client/partition-reader.ts';
 import { BrokerCluster } from '../broker-cluster.ts';
 import { brokerConfig, OneBroker } from '../one-broker.ts';
@@ -92,14 +94,14 @@ async function runClients(world: BrokerWorld, trouble: () => void): Promise<Tran
   await clients.checkStable(written, CALM_MS);
 
   const client = world.newClient();
-  const ends = await world.finish(listOffsets(client, written, LATEST));
+  const ends = await world.finish(listOffsets(client, written, LATEST_TIMESTAMP));
   await world.until('everything is copied', () => clients.hasCopied(ends), CALM_MS);
   isOver = true;
   await world.settled('readers and copiers end', Promise.all([reading, copying]), CALM_MS);
 
   const finalReads: Read[] = [];
   const reader = new PartitionReader(client, { isolation: 'read_committed' });
-  const left = await world.finish(listOffsets(client, [...written, ...copies], LATEST));
+  const left = await world.finish(listOffsets(client, [...written, ...copies], LATEST_TIMESTAMP));
   reader.assign([...written, ...copies].map((each) => ({ ...each, offset: 0 })));
   const readAll = async (): Promise<void> => {
     while (left.size > 0) {

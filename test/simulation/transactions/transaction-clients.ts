@@ -3,10 +3,12 @@
  * until the transaction times out, give up requests that arrive later, and start successors while they continue themselves
  * (zombies).
  */
+import { LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
+import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../../src/client/cluster.ts';
 import { committedOffsets } from '../../../src/client/groups/committed-offsets.ts';
-import { LATEST, listOffsets, partitionName, type TopicPartition } from '../../../src/client/offsets.ts';
+import { listOffsets } from '../../../src/client/offsets.ts';
 import { PartitionReader } from '../../../src/client/partition-reader.ts';
 import { ConnectionError } from '../../../src/common/net/client-socket.ts';
 import { Violation } from '../../broker/raft/simulation/safety.ts';
@@ -71,9 +73,9 @@ export class TransactionClients {
   async checkStable(partitions: readonly TopicPartition[], withinMs: number): Promise<void> {
     const { world } = this.#options;
     const client = world.newClient();
-    const ends = await world.finish(listOffsets(client, partitions, LATEST));
+    const ends = await world.finish(listOffsets(client, partitions, LATEST_TIMESTAMP));
     for (const deadlineMs = world.time.monotonic() + withinMs; ; await world.run(100)) {
-      const stable = await world.finish(listOffsets(client, partitions, LATEST, 'read_committed'));
+      const stable = await world.finish(listOffsets(client, partitions, LATEST_TIMESTAMP, 'read_committed'));
       const open = [...stable].find(([partition, offset]) => offset < ends.get(partition)!);
       if (open === undefined) return;
       if (world.time.monotonic() > deadlineMs) throw new Violation(`hanging transaction: at ${open.join(':')}`);

@@ -6,12 +6,12 @@
 import { ErrorCode, type ErrorName, KafkaError } from '../../../protocol/errors.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import type { Decoded, Encodable, Message } from '../../../protocol/schema/table.ts';
+import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { Api } from '../../../src/client/broker-connection.ts';
 import type { Cluster } from '../../../src/client/cluster.ts';
 import type { BrokerLink } from '../../../src/client/connection-pool.ts';
 import { throwIfFailed } from '../../../src/client/errors.ts';
 import { type OffsetToCommit, topicsToCommit } from '../../../src/client/groups/committed-offsets.ts';
-import { partitionName, type TopicPartition } from '../../../src/client/offsets.ts';
 import * as api from '../../support/apis.ts';
 import type { Outcome } from './history.ts';
 

@@ -5,6 +5,7 @@
  */
 
 import { type ErrorName, KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
+import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
 import type { Scheduler } from '../../../common/async/scheduler.ts';
 import { partitionForKey } from '../../../common/collections/java-hash.ts';
 import { GROUP_METADATA_TOPIC } from '../../../common/config/system-topics.ts';
@@ -369,10 +370,7 @@ export class GroupCoordinator implements Coordinator {
   }
 
   /** Resolves with an error for each partition, or NONE. */
-  async deleteOffsets(
-    groupId: string,
-    partitions: readonly { readonly topic: string; readonly partition: number }[],
-  ): Promise<ErrorName[]> {
+  async deleteOffsets(groupId: string, partitions: readonly TopicPartition[]): Promise<ErrorName[]> {
     requireId(groupId);
     return this.#write(groupId, 'delete-offsets', (state) => deleteOffsets(state, groupId, partitions));
   }

@@ -8,6 +8,7 @@
 
 import { KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
 import type { CompressionType } from '../../../../protocol/records/compression.ts';
+import { NO_PRODUCER_ID } from '../../../../protocol/records/record.ts';
 import type { Clock, Timer } from '../../../common/platform/clock.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import {
@@ -50,8 +51,6 @@ export interface PipelineOptions<R> {
   /** The log's offsets differ from the replayed ones. The state is invalid and must be loaded again. */
   onOutOfSync(): void;
 }
-
-const NO_PRODUCER_ID = -1;
 
 /**
  * For operations that were decided after those of a refused transaction. The reason concerns only the transaction's

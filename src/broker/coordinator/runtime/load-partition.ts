@@ -2,7 +2,8 @@
 
 import { type BatchView, batches, records } from '../../../../protocol/records/batch.ts';
 import { controlType } from '../../../../protocol/records/control.ts';
-import type { PartitionWriter, TopicPartition } from './partition-writer.ts';
+import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
+import type { PartitionWriter } from './partition-writer.ts';
 import type { RecordSerde, Shard } from './shard.ts';
 import type { StateLedger } from './state-budget.ts';
 import type { Offset, SnapshotRegistry } from './timeline.ts';

@@ -1,10 +1,6 @@
 /** Access to the log of a coordinator's partition. */
+import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
 import type { Offset } from './timeline.ts';
-
-export interface TopicPartition {
-  readonly topic: string;
-  readonly partition: number;
-}
 
 /** A producer that writes to a coordinator's partition in its transaction. */
 export interface TransactionalProducer {

@@ -5,6 +5,7 @@
 
 import { KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
 import type { CompressionType } from '../../../../protocol/records/compression.ts';
+import { partitionName, type TopicPartition } from '../../../../protocol/topic-partition.ts';
 import type { Scheduler } from '../../../common/async/scheduler.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
@@ -13,7 +14,7 @@ import { AppendPipeline } from './append-pipeline.ts';
 import type { Decision } from './decision.ts';
 import { notCoordinator } from './errors.ts';
 import { type LoadSummary, loadPartition } from './load-partition.ts';
-import type { PartitionWriter, TopicPartition, TransactionalProducer, TransactionEnd } from './partition-writer.ts';
+import type { PartitionWriter, TransactionalProducer, TransactionEnd } from './partition-writer.ts';
 import { PendingWrite } from './pending-write.ts';
 import type { ReadOperation, RecordSerde, Shard, ShardPorts, WriteOperation } from './shard.ts';
 import { ShardBackground } from './shard-background.ts';
@@ -76,7 +77,7 @@ export class ShardRunner<S extends Shard<R>, R> {
   constructor(partition: TopicPartition, options: RunnerOptions<S, R>) {
     this.partition = partition;
     this.#options = options;
-    this.#logger = options.logger.child({ partition: `${partition.topic}-${partition.partition}` });
+    this.#logger = options.logger.child({ partition: partitionName(partition) });
   }
 
   get state(): ShardState {

@@ -1,10 +1,10 @@
 /** The interface between a coordinator and its runtime: the state of one partition, and how records change it. */
 
+import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import type { MetadataImage } from '../../metadata/image/image.ts';
 import type { Decision } from './decision.ts';
-import type { TopicPartition } from './partition-writer.ts';
 import type { ShardBackground } from './shard-background.ts';
 import type { ShardTimers } from './shard-timers.ts';
 import type { StateLedger } from './state-budget.ts';

@@ -4,6 +4,7 @@
  */
 import { hash } from 'node:crypto';
 import { type ErrorName, KafkaError } from '../../../../protocol/errors.ts';
+import { NO_PRODUCER_ID } from '../../../../protocol/records/record.ts';
 import { FairPool } from '../../../common/collections/fair-pool.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
@@ -13,7 +14,6 @@ import { type SnapshotRegistry, TimelineMap } from './timeline.ts';
 /** Records do not name the client that caused them, so loaded state has no owner. */
 const LOADED = 'state loaded from the log';
 const UNKNOWN_CLIENT = 'an unknown client';
-const NO_PRODUCER_ID = -1;
 /** A record's entries in the timeline structures of its shard and of the ledger. ADR 0078 has measurements. */
 const RECORD_BYTES = 600;
 /** For growth, a client may hold this multiple of what stays free: 89 % of the budget instead of 80 %. */

@@ -3,6 +3,7 @@
  * the share partitions that belong to partitions of __share_group_state which this broker leads.
  */
 import { KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
+import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
 import { BackgroundTasks } from '../../../common/async/background-tasks.ts';
 import type { Scheduler } from '../../../common/async/scheduler.ts';
 import { partitionForKey } from '../../../common/collections/java-hash.ts';
@@ -13,7 +14,7 @@ import type { Change, MetadataImage, TopicImage } from '../../metadata/image/ima
 import type { Coordinator } from '../coordinators.ts';
 import { CoordinatorRuntime } from '../runtime/coordinator-runtime.ts';
 import { asCoordinatorError, fulfilled, toCoordinatorError } from '../runtime/errors.ts';
-import type { PartitionWriter, TopicPartition } from '../runtime/partition-writer.ts';
+import type { PartitionWriter } from '../runtime/partition-writer.ts';
 import type { ShareCoordinatorConfig } from './config.ts';
 import { coordinatorKey } from './coordinator-key.ts';
 import {

@@ -3,10 +3,10 @@
  * or another broker coordinates the id. Corresponds to Kafka's `TransactionMarkerChannelManager`.
  */
 import { type ErrorName, toKafkaError } from '../../../../protocol/errors.ts';
+import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
 import { exponentialBackoff } from '../../../common/async/retry.ts';
 import type { Clock, Timer } from '../../../common/platform/clock.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
-import type { TopicPartition } from '../runtime/partition-writer.ts';
 import type { MarkerErrors, TransactionMarker } from './requests.ts';
 import { partitionList, type Transaction } from './transaction.ts';
 

@@ -3,7 +3,7 @@
  * them to and from the protocol's messages.
  */
 import type { ErrorName } from '../../../../protocol/errors.ts';
-import type { TopicPartition } from '../runtime/partition-writer.ts';
+import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
 
 /** A producer id with its epoch. A producer with an older epoch is fenced. */
 export interface ProducerIdentity {

@@ -2,7 +2,7 @@
  * The state of a transactional id and its transitions (Kafka's `TransactionMetadata`). States are immutable: each
  * transition creates the next one, which is also the content of its record.
  */
-import type { TopicPartition } from '../runtime/partition-writer.ts';
+import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
 import type { ProducerIdentity } from './requests.ts';
 import { STATES, type TransactionState } from './states.ts';
 

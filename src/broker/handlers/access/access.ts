@@ -7,9 +7,9 @@ import {
   ResourceType,
   topicForbidden,
 } from '../../../../protocol/acls.ts';
+import { ConfigResourceType } from '../../../../protocol/constants.ts';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { ANONYMOUS, principalName } from '../../../common/security/principal.ts';
-import { ConfigResource } from '../../metadata/image/image.ts';
 import type { Authorizer } from '../../security/authorizer.ts';
 import type { ControllerContext } from '../context.ts';
 import type { RequestContext } from '../request-context.ts';
@@ -161,8 +161,8 @@ export function checkConfigAccess(
   resourceType: number,
   name: string,
 ): void {
-  if (resourceType === ConfigResource.TOPIC) checkTopicAccess(broker, context, operation, name);
-  else if (resourceType === ConfigResource.GROUP) {
+  if (resourceType === ConfigResourceType.TOPIC) checkTopicAccess(broker, context, operation, name);
+  else if (resourceType === ConfigResourceType.GROUP) {
     if (!mayDoToGroup(broker, context, operation, name)) throw groupForbidden(name);
   } else if (!mayDoToCluster(broker, context, operation)) throw clusterForbidden();
 }

@@ -4,13 +4,13 @@
  */
 
 import { AclOperation, clusterForbidden } from '../../../../protocol/acls.ts';
+import { AlterConfigOp, ConfigResourceType } from '../../../../protocol/constants.ts';
 import { ErrorCode, errorName, KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
 import { findBrokerKey } from '../../../common/config/settings.ts';
 import type { PatternMatcher } from '../../../common/patterns/pattern-matcher.ts';
 import { validateMatchPatterns } from '../../config/client-metrics-config.ts';
 import type { Decision } from '../../metadata/control/decision.ts';
-import { AlterConfigOp, type AlteredConfigs } from '../../metadata/controller-requests.ts';
-import { ConfigResource } from '../../metadata/image/image.ts';
+import type { AlteredConfigs } from '../../metadata/controller-requests.ts';
 import { checkConfigAccess, mayDoToCluster } from '../access/access.ts';
 import type { BrokerContext } from '../context.ts';
 import type { RequestContext } from '../request-context.ts';
@@ -42,10 +42,10 @@ const BALANCING = /^samsa\.(?:auto\.)?balance\b/;
 const SETTING: ReadonlySet<number> = new Set([AlterConfigOp.SET, AlterConfigOp.DELETE]);
 /** The types that the controller stores. */
 const KEPT_TYPES: ReadonlySet<number> = new Set([
-  ConfigResource.TOPIC,
-  ConfigResource.BROKER,
-  ConfigResource.CLIENT_METRICS,
-  ConfigResource.GROUP,
+  ConfigResourceType.TOPIC,
+  ConfigResourceType.BROKER,
+  ConfigResourceType.CLIENT_METRICS,
+  ConfigResourceType.GROUP,
 ]);
 
 export async function alterResources<R extends Resource>(
@@ -61,12 +61,12 @@ export async function alterResources<R extends Resource>(
     const isTwice = times.get(key(resource))! > 1;
     const outcome = beforehand(resource, isTwice, context, broker, alteration);
     if (outcome !== undefined) settled.set(resource, outcome);
-    else if (resource.resourceType === ConfigResource.BROKER && broker.listenerType === 'broker') {
+    else if (resource.resourceType === ConfigResourceType.BROKER && broker.listenerType === 'broker') {
       // The controller does not know the other configs of this broker.
       const [checked] = alteration.check(resource).response;
       const failure = checked?.error ?? (await listenerFailure(resource, broker));
       if (failure !== null) settled.set(resource, failure);
-    } else if (resource.resourceType === ConfigResource.CLIENT_METRICS) {
+    } else if (resource.resourceType === ConfigResourceType.CLIENT_METRICS) {
       const failure = await patternFailure(resource, matcherFor(broker, context, 'java'));
       if (failure !== null) settled.set(resource, failure);
     }
@@ -175,19 +175,19 @@ function beforehand<R extends Resource>(
       const missing = configs.filter((each) => each.value === null && !mayBeNull(each)).map(({ name }) => name);
       if (missing.length > 0) throw invalid(`Null value not supported for : ${missing.join(', ')}`);
     }
-    if (resourceType === ConfigResource.BROKER_LOGGER && alterLoggers === undefined)
+    if (resourceType === ConfigResourceType.BROKER_LOGGER && alterLoggers === undefined)
       throw invalid(`Unknown resource type ${resourceType}`);
     // Only brokers may change a controller's loggers (`ControllerApis.handleIncrementalAlterConfigs`).
-    const isOfController = listenerType === 'controller' && resourceType === ConfigResource.BROKER_LOGGER;
+    const isOfController = listenerType === 'controller' && resourceType === ConfigResourceType.BROKER_LOGGER;
     const operation = isOfController ? AclOperation.CLUSTER_ACTION : AclOperation.ALTER_CONFIGS;
     checkConfigAccess(broker, context, operation, resourceType, resourceName);
-    const reassigns = resourceType === ConfigResource.BROKER && configs.some(({ name }) => BALANCING.test(name));
+    const reassigns = resourceType === ConfigResourceType.BROKER && configs.some(({ name }) => BALANCING.test(name));
     if (reassigns && !mayDoToCluster(broker, context, AclOperation.ALTER)) throw clusterForbidden();
-    if (listenerType === 'broker' && resourceType === ConfigResource.BROKER) {
+    if (listenerType === 'broker' && resourceType === ConfigResourceType.BROKER) {
       if (resourceName !== '') checkNodeId(resourceName, config.nodeId);
       for (const each of configs) checkIsList(each);
     }
-    if (resourceType === ConfigResource.BROKER_LOGGER && alterLoggers !== undefined) {
+    if (resourceType === ConfigResourceType.BROKER_LOGGER && alterLoggers !== undefined) {
       alterLoggers(resource);
       return null;
     }

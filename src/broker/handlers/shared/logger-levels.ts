@@ -1,4 +1,5 @@
 /** Changes the levels of a broker's loggers (KIP-412), at once and until the next start: `RuntimeLoggerManager`. */
+import { AlterConfigOp } from '../../../../protocol/constants.ts';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import {
   isLogLevel,
@@ -7,7 +8,7 @@ import {
   type LogLevelName,
   ROOT_LOGGER,
 } from '../../../common/platform/logging/logger-levels.ts';
-import { AlterConfigOp, type AlterConfigsResource } from '../../metadata/controller-requests.ts';
+import type { AlterConfigsResource } from '../../metadata/controller-requests.ts';
 
 /** Throws `KafkaError` and changes nothing if any change is invalid. */
 export function alterLoggers(

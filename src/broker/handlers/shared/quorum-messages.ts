@@ -1,7 +1,8 @@
 /** Common parts of the quorum's messages: a single topic with one partition, and the leader in responses. */
 import { ErrorCode, KafkaError } from '../../../../protocol/errors.ts';
+import { METADATA_TOPIC } from '../../../../protocol/topic-partition.ts';
 import type { LeaderView } from '../../raft/messages.ts';
-import { METADATA_TOPIC, METADATA_TOPIC_ID } from '../../raft/raft-log.ts';
+import { METADATA_TOPIC_ID } from '../../raft/raft-log.ts';
 
 interface TopicLike<P> {
   readonly topicName?: string;

@@ -2,7 +2,8 @@
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { type BatchView, records } from '../../../../protocol/records/batch.ts';
 import { type EndTxnMarker, readEndTxnMarker } from '../../../../protocol/records/control.ts';
-import type { TopicPartition } from '../directories/file-names.ts';
+import { NO_SEQUENCE } from '../../../../protocol/records/record.ts';
+import { partitionName, type TopicPartition } from '../../../../protocol/topic-partition.ts';
 import { NO_EPOCH, type ProducedBatch, type ProducerEntry } from './producer-entry.ts';
 import { staleEpoch, type TransactionalBatch, type Verification, Verifications } from './verification.ts';
 
@@ -21,7 +22,6 @@ export interface BatchSource extends TransactionRules {
   readonly origin: BatchOrigin;
 }
 
-const NO_SEQUENCE = -1;
 const MAX_SEQUENCE = 2 ** 31 - 1;
 const MAX_EPOCH = 2 ** 15 - 1;
 
@@ -147,7 +147,7 @@ export class ProducerChecks {
   }
 
   get #name(): string {
-    return `${this.#topicPartition.topic}-${this.#topicPartition.partition}`;
+    return partitionName(this.#topicPartition);
   }
 }
 

@@ -4,9 +4,9 @@
  */
 
 import type { BatchView } from '../../../../protocol/records/batch.ts';
+import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
 import { ascending, OrderedMap } from '../../../common/collections/ordered-map.ts';
 import { type IntegerKey, integerKey } from '../../../common/collections/safe-keys.ts';
-import type { TopicPartition } from '../directories/file-names.ts';
 import type { AbortedTransaction } from '../segments/transaction-index.ts';
 import { type BatchSource, ProducerChecks, readMarker } from './producer-checks.ts';
 import { isExpired, NO_EPOCH, type ProducedBatch, type ProducerEntry } from './producer-entry.ts';

@@ -3,6 +3,7 @@
  * offsets and sizes that would mislead readers, where Kafka overlooks them (ADR 0032).
  */
 import type { BatchView } from '../../../../protocol/records/batch.ts';
+import { NO_TIMESTAMP } from '../../../../protocol/records/record.ts';
 import { RecordCursor } from '../../../../protocol/records/record-cursor.ts';
 import type { LogConfig } from '../log-config.ts';
 import { InvalidRecordError, type RecordError } from './invalid-record-error.ts';
@@ -16,7 +17,6 @@ export interface RecordRules {
 
 /** More would make the answer large, and tell the client nothing new. */
 const MAX_RECORD_ERRORS = 1000;
-const NO_TIMESTAMP = -1;
 
 /**
  * Checks the structure, offsets, keys and timestamps. As in Kafka, a wrong largest timestamp in the header is corrected.

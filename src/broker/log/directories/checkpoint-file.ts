@@ -6,7 +6,7 @@
  * an entry of a topic that cannot exist, whose offset is the checksum of the others. Apache Kafka ignores it.
  */
 import { crc32c } from '../../../../protocol/records/crc32c.ts';
-import type { TopicPartition } from './file-names.ts';
+import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
 
 const VERSION = '0';
 const CHECKSUM = '#crc32c 0 ';

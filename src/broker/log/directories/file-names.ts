@@ -1,10 +1,7 @@
 /** Kafka's names for the files and directories of logs. */
 import { KafkaError } from '../../../../protocol/errors.ts';
-
-export interface TopicPartition {
-  readonly topic: string;
-  readonly partition: number;
-}
+import { METADATA_TOPIC, partitionName, type TopicPartition } from '../../../../protocol/topic-partition.ts';
+import { ZERO_UUID } from '../../../../protocol/wire/uuid-text.ts';
 
 export type SegmentSuffix = '.log' | '.index' | '.timeindex' | '.txnindex' | '.snapshot';
 
@@ -45,11 +42,6 @@ export function offsetOfKept(name: string, suffix: KeptSuffix): number | undefin
   return offsetOfFile(counted, `.log${suffix}`);
 }
 
-/** `orders-0` */
-export function logDirectoryName({ topic, partition }: TopicPartition): string {
-  return `${topic}-${partition}`;
-}
-
 /**
  * The name of a directory that will be deleted: `orders-0.<32 hex digits>-delete`. The topic's name is shortened if the
  * whole would be too long for file systems.
@@ -65,7 +57,7 @@ export function removedDirectoryName(
 
 /** `orders-0.<32 hex digits>-future`: a copy that will replace the log. */
 export function futureDirectoryName(tp: TopicPartition, uniqueId: string): string {
-  return `${logDirectoryName(tp)}.${uniqueId}-future`;
+  return `${partitionName(tp)}.${uniqueId}-future`;
 }
 
 export type DirectoryName =
@@ -87,10 +79,7 @@ export function parseDirectoryName(name: string): DirectoryName {
   return match[3] === undefined ? { kind: 'log', topicPartition } : { kind: 'future', topicPartition };
 }
 
-/** The metadata quorum manages this log, not the log manager. */
-export const METADATA_TOPIC = '__cluster_metadata';
 export const METADATA_PARTITION: TopicPartition = { topic: METADATA_TOPIC, partition: 0 };
-export const NO_TOPIC_ID = 'AAAAAAAAAAAAAAAAAAAAAA';
 
 /** The text of `partition.metadata`. */
 export function formatPartitionMetadata(topicId: string): string {
@@ -106,5 +95,5 @@ export function parsePartitionMetadata(text: string, path: string): string | und
   if (!/^version: *0\s*$/m.test(text) || topicId === undefined) {
     throw new KafkaError('KAFKA_STORAGE_ERROR', `${path} is not a partition.metadata of version 0: ${text}`);
   }
-  return topicId === NO_TOPIC_ID ? undefined : topicId;
+  return topicId === ZERO_UUID ? undefined : topicId;
 }

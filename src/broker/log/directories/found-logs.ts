@@ -1,8 +1,9 @@
 /** Lists the logs in a log dir without opening them, for checks before anything is written. */
 import { KafkaError } from '../../../../protocol/errors.ts';
+import { METADATA_TOPIC } from '../../../../protocol/topic-partition.ts';
 import type { FileSystem } from '../../../common/platform/files/file-system.ts';
 import { CheckpointError, parseOffsets } from './checkpoint-file.ts';
-import { METADATA_TOPIC, PARTITION_METADATA, parseDirectoryName, parsePartitionMetadata } from './file-names.ts';
+import { PARTITION_METADATA, parseDirectoryName, parsePartitionMetadata } from './file-names.ts';
 import { HIGH_WATERMARKS, LOG_DIR_CHECKPOINTS } from './log-directory.ts';
 import { contentOf } from './log-files.ts';
 

@@ -7,11 +7,12 @@
  * old log is renamed for deletion. If there are two logs with the same name, the one in the metadata's dir is valid.
  */
 import { KafkaError } from '../../../../protocol/errors.ts';
+import { partitionName, type TopicPartition } from '../../../../protocol/topic-partition.ts';
 import type { FileSystem } from '../../../common/platform/files/file-system.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import type { Log } from '../log.ts';
 import { type HeldLog, type LogLocation, type LogOpener, pathOf } from '../log-opener.ts';
-import { futureDirectoryName, logDirectoryName, MAX_NAME, type TopicPartition } from './file-names.ts';
+import { futureDirectoryName, MAX_NAME } from './file-names.ts';
 import type { LogDirectories } from './log-directories.ts';
 import type { LogDirectory } from './log-directory.ts';
 import type { LogRemover } from './log-remover.ts';
@@ -51,7 +52,7 @@ export class FutureLogs {
   }
 
   get(tp: TopicPartition): HeldLog | undefined {
-    return this.#held.get(logDirectoryName(tp));
+    return this.#held.get(partitionName(tp));
   }
 
   all(): Iterable<HeldLog> {
@@ -86,7 +87,7 @@ export class FutureLogs {
    */
   async begin(topicPartition: TopicPartition, path: string): Promise<Log | undefined> {
     const { current: find, opener, uniqueId, directories } = this.#options;
-    const name = logDirectoryName(topicPartition);
+    const name = partitionName(topicPartition);
     const home = this.#homeAt(topicPartition, path);
     const current = find(topicPartition);
     if (current === undefined) throw new KafkaError('REPLICA_NOT_AVAILABLE', `this broker has no log of ${name}`);
@@ -113,7 +114,7 @@ export class FutureLogs {
   async end(tp: TopicPartition): Promise<void> {
     const held = this.get(tp);
     if (held === undefined) return;
-    this.#held.delete(logDirectoryName(tp));
+    this.#held.delete(partitionName(tp));
     await this.#discard(held);
   }
 
@@ -125,7 +126,7 @@ export class FutureLogs {
     const { current: find, opener, logger } = this.#options;
     const { topicPartition, topicId, home, directory } = location;
     const current = find(topicPartition);
-    const name = logDirectoryName(topicPartition);
+    const name = partitionName(topicPartition);
     if (current === undefined && !isAssigned) {
       logger.warn(
         { log: name, directory },
@@ -168,7 +169,7 @@ export class FutureLogs {
    * rejects, keeps the old log, and corrects the metadata.
    */
   async swap(tp: TopicPartition, { catchUp, assign, onSwapped }: SwapSteps): Promise<void> {
-    const name = logDirectoryName(tp);
+    const name = partitionName(tp);
     const current = this.#options.current(tp);
     const held = this.#held.get(name);
     if (current === undefined || held === undefined) {
@@ -200,7 +201,7 @@ export class FutureLogs {
       if (home.id !== undefined) await assign(home.id);
     } catch (err) {
       this.#options.logger.error(
-        { err, log: logDirectoryName(log.topicPartition), directory: home.path },
+        { err, log: partitionName(log.topicPartition), directory: home.path },
         'reporting the log dir of a replica to the controller failed; the next start reports it again',
       );
     }
@@ -211,7 +212,7 @@ export class FutureLogs {
     const { fs, serve, directories, logger } = this.#options;
     const { log, home } = held;
     const { topicPartition } = log;
-    const name = logDirectoryName(topicPartition);
+    const name = partitionName(topicPartition);
     await directories.orOffline(home, async () => {
       // The copy may have records that a compaction has removed from the log since, so all of it is compacted again.
       const wasCompacted = current?.home.cleanerOffset(topicPartition) !== undefined;

@@ -1,9 +1,9 @@
 /** The log dirs of a broker: which of them gets a new log, and which are offline because their disk failed. */
 import { KafkaError } from '../../../../protocol/errors.ts';
+import { partitionName, type TopicPartition } from '../../../../protocol/topic-partition.ts';
 import { diskAdvice } from '../../../common/platform/files/disk-advice.ts';
 import { type FileSystem, isOfFileSystem } from '../../../common/platform/files/file-system.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
-import { logDirectoryName, type TopicPartition } from './file-names.ts';
 import { LogDirectory } from './log-directory.ts';
 import type { LogManagerOptions } from './log-manager-options.ts';
 
@@ -40,7 +40,7 @@ export class LogDirectories {
       if (online.length < this.all.length) {
         throw new KafkaError(
           'KAFKA_STORAGE_ERROR',
-          `${logDirectoryName(tp)} may be in a log dir that is offline (directory.id ${directoryId}); repair it and restart the broker`,
+          `${partitionName(tp)} may be in a log dir that is offline (directory.id ${directoryId}); repair it and restart the broker`,
         );
       }
     }

@@ -1,10 +1,11 @@
 /** One of `log.dirs`: its checkpoints for all its logs, its marker of a clean stop, and its list of logs. */
+import { METADATA_TOPIC, partitionName, type TopicPartition } from '../../../../protocol/topic-partition.ts';
 import { type FileSystem, replacedBy } from '../../../common/platform/files/file-system.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import { formatOffsets, type OffsetEntry, parseOffsets } from './checkpoint-file.ts';
 import { CLEAN_SHUTDOWN, formatCleanShutdown, parseCleanShutdown } from './clean-shutdown.ts';
 import { isSameSession } from './disk-session.ts';
-import { logDirectoryName, METADATA_TOPIC, parseDirectoryName, type TopicPartition } from './file-names.ts';
+import { parseDirectoryName } from './file-names.ts';
 
 const RECOVERY_POINTS = 'recovery-point-offset-checkpoint';
 export const HIGH_WATERMARKS = 'replication-offset-checkpoint';
@@ -96,7 +97,7 @@ export class LogDirectory {
   }
 
   #offset(checkpoint: CheckpointName, tp: TopicPartition): number | undefined {
-    return this.#checkpoints.get(checkpoint)?.get(logDirectoryName(tp))?.offset;
+    return this.#checkpoints.get(checkpoint)?.get(partitionName(tp))?.offset;
   }
 
   /** Stores how far the log was compacted. */
@@ -110,7 +111,7 @@ export class LogDirectory {
   }
 
   #setOffset(checkpoint: CheckpointName, { topic, partition }: TopicPartition, offset: number): Promise<void> {
-    return this.#edit(checkpoint, [[logDirectoryName({ topic, partition }), { topic, partition, offset }]]);
+    return this.#edit(checkpoint, [[partitionName({ topic, partition }), { topic, partition, offset }]]);
   }
 
   /**
@@ -119,7 +120,7 @@ export class LogDirectory {
    */
   async forget(partitions: readonly TopicPartition[]): Promise<void> {
     if (this.isOffline) return;
-    const names = partitions.map(logDirectoryName);
+    const names = partitions.map(partitionName);
     const edits = CHECKPOINTS.map((checkpoint) => {
       const written = this.#checkpoints.get(checkpoint);
       const known = names.filter((name) => written?.has(name) === true);
@@ -258,5 +259,5 @@ export class LogDirectory {
 }
 
 function byName(entries: readonly OffsetEntry[]): ReadonlyMap<string, OffsetEntry> {
-  return new Map(entries.map((entry) => [logDirectoryName(entry), entry]));
+  return new Map(entries.map((entry) => [partitionName(entry), entry]));
 }

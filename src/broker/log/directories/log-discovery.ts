@@ -3,6 +3,8 @@
  * or completes moves between dirs, according to the metadata.
  */
 import { KafkaError } from '../../../../protocol/errors.ts';
+import { partitionName, type TopicPartition } from '../../../../protocol/topic-partition.ts';
+import { ZERO_UUID } from '../../../../protocol/wire/uuid-text.ts';
 import type { BackgroundTasks } from '../../../common/async/background-tasks.ts';
 import { type FileSystem, isOfFileSystem } from '../../../common/platform/files/file-system.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
@@ -10,13 +12,7 @@ import { inParallel } from '../in-parallel.ts';
 import type { Log } from '../log.ts';
 import { type HeldLog, type LogOpener, pathOf } from '../log-opener.ts';
 import { recordSession } from './disk-session.ts';
-import {
-  formatPartitionMetadata,
-  logDirectoryName,
-  NO_TOPIC_ID,
-  PARTITION_METADATA,
-  type TopicPartition,
-} from './file-names.ts';
+import { formatPartitionMetadata, PARTITION_METADATA } from './file-names.ts';
 import { topicIdIn } from './found-logs.ts';
 import type { FutureLogs } from './future-logs.ts';
 import type { LogDirectories } from './log-directories.ts';
@@ -72,10 +68,10 @@ export class LogDiscovery {
 
   async #loadOne(topicPartition: TopicPartition, home: LogDirectory): Promise<void> {
     const { logs, opener, logger } = this.#options;
-    const name = logDirectoryName(topicPartition);
+    const name = partitionName(topicPartition);
     const directory = pathOf(topicPartition, home);
     const topicId = await this.#topicIdIn(directory, topicPartition);
-    if (topicId === NO_TOPIC_ID && this.#isForeign(directory, topicPartition)) {
+    if (topicId === ZERO_UUID && this.#isForeign(directory, topicPartition)) {
       logger.warn({ directory }, 'ignored a directory that is not a log');
       return;
     }
@@ -108,7 +104,7 @@ export class LogDiscovery {
     const message =
       `the log in ${directory} cannot be read: ${reason}. Its files are left as they are; samsa dump-log ${directory} shows ` +
       'what is wrong. Restore the directory, or move it away and restart, so that it is copied from another replica';
-    unreadable.set(logDirectoryName(topicPartition), new KafkaError('KAFKA_STORAGE_ERROR', message, { cause }));
+    unreadable.set(partitionName(topicPartition), new KafkaError('KAFKA_STORAGE_ERROR', message, { cause }));
     logger.error({ err: cause, directory }, message);
   }
 
@@ -120,7 +116,7 @@ export class LogDiscovery {
     const { logs, fs, logger, topicName, assignedDirectory } = this.#options;
     const topicId = await this.#topicIdIn(directory);
     const topicPartition = { topic: topicName?.(topicId) ?? '', partition };
-    const log = logDirectoryName(topicPartition);
+    const log = partitionName(topicPartition);
     if (!logs.has(log) && home.id !== undefined && assignedDirectory?.(topicId, topicPartition) === home.id) {
       await fs.rename(directory, pathOf(topicPartition, home));
       await fs.syncDirectory(home.path);
@@ -137,12 +133,12 @@ export class LogDiscovery {
   /** After a power failure a new log may have no id. Then it is kept by its name, and `getOrCreate` assigns the id. */
   #isStray(topicId: string): boolean {
     const { topicName } = this.#options;
-    return topicId !== NO_TOPIC_ID && topicName !== undefined && topicName(topicId) === undefined;
+    return topicId !== ZERO_UUID && topicName !== undefined && topicName(topicId) === undefined;
   }
 
   async #setAside(held: HeldLog, why: string): Promise<void> {
     const { remover, logger } = this.#options;
-    const log = logDirectoryName(held.log.topicPartition);
+    const log = partitionName(held.log.topicPartition);
     const directory = await remover.setAside(held);
     logger.warn({ log, directory }, `${why}: it is set aside with all its records`);
   }
@@ -161,7 +157,7 @@ export class LogDiscovery {
       await found.log.abandon();
       throw new KafkaError(
         'KAFKA_STORAGE_ERROR',
-        `${loaded.log.directory} and ${found.log.directory} are both the log of ${logDirectoryName(topicPartition)}; move one ` +
+        `${loaded.log.directory} and ${found.log.directory} are both the log of ${partitionName(topicPartition)}; move one ` +
           'of them out of the log dirs, and keep it until you know that the other one has all records',
       );
     }
@@ -183,7 +179,7 @@ export class LogDiscovery {
   async #loadFuture(home: LogDirectory, { topicPartition, directory }: FutureDirectory): Promise<void> {
     const { assignedDirectory, futures, tasks, fs, logger } = this.#options;
     const topicId = await this.#topicIdIn(directory, topicPartition);
-    if (topicId === NO_TOPIC_ID || this.#isStray(topicId)) {
+    if (topicId === ZERO_UUID || this.#isStray(topicId)) {
       tasks.start('removing the copy of a deleted log', () => removeLogFiles(fs, directory, logger));
       return;
     }
@@ -206,9 +202,9 @@ export class LogDiscovery {
     const { topicId, damage } = topicIdIn(fs, directory);
     const named = topicPartition === undefined ? undefined : idOf?.(topicPartition.topic);
     const isWrong = topicId === undefined ? damage !== undefined : isMisspelt(topicId, named);
-    if (!isWrong && damage === undefined) return topicId ?? NO_TOPIC_ID;
+    if (!isWrong && damage === undefined) return topicId ?? ZERO_UUID;
     const right = isWrong ? named : topicId;
-    if (right === undefined) return NO_TOPIC_ID;
+    if (right === undefined) return ZERO_UUID;
     const path = `${directory}/${PARTITION_METADATA}`;
     await fs.replaceFile(path, formatPartitionMetadata(right));
     logger.warn({ path, topicId: right }, 'a damaged partition.metadata was written again');

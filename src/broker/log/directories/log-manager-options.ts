@@ -1,4 +1,5 @@
 import type { KafkaError } from '../../../../protocol/errors.ts';
+import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
 import type { BufferPool } from '../../../common/collections/buffer-pool.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 import type { FileSystem } from '../../../common/platform/files/file-system.ts';
@@ -8,7 +9,6 @@ import type { Executor } from '../../../common/platform/workers/executor.ts';
 import type { CleanerConfig } from '../compaction/log-cleaner.ts';
 import type { LogConfig } from '../log-config.ts';
 import type { DiskSpace } from './disk-space.ts';
-import type { TopicPartition } from './file-names.ts';
 
 /** The settings and services of a broker's log manager. */
 export interface LogManagerOptions extends Partial<Intervals> {

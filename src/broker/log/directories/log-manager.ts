@@ -4,6 +4,8 @@
  */
 
 import { KafkaError } from '../../../../protocol/errors.ts';
+import { partitionName, type TopicPartition } from '../../../../protocol/topic-partition.ts';
+import { ZERO_UUID } from '../../../../protocol/wire/uuid-text.ts';
 import { BackgroundTasks } from '../../../common/async/background-tasks.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 import type { DiskSpace, FileSystem } from '../../../common/platform/files/file-system.ts';
@@ -14,7 +16,7 @@ import { defaultCleanerConfig, LogCleaner } from '../compaction/log-cleaner.ts';
 import type { Log } from '../log.ts';
 import { type HeldLog, LogOpener, logStarts, pathOf, recoveryPoints } from '../log-opener.ts';
 import { closeLogs } from './close-logs.ts';
-import { logDirectoryName, METADATA_PARTITION, NO_TOPIC_ID, type TopicPartition } from './file-names.ts';
+import { METADATA_PARTITION } from './file-names.ts';
 import { FutureLogs } from './future-logs.ts';
 import { LogDirectories } from './log-directories.ts';
 import type { LogDirectory } from './log-directory.ts';
@@ -98,8 +100,8 @@ export class LogManager {
       uniqueId,
       opener: this.#opener,
       remover: this.#remover,
-      current: (tp) => this.#logs.get(logDirectoryName(tp)),
-      serve: (held) => void this.#logs.set(logDirectoryName(held.log.topicPartition), held),
+      current: (tp) => this.#logs.get(partitionName(tp)),
+      serve: (held) => void this.#logs.set(partitionName(held.log.topicPartition), held),
     });
     const { cleaner = () => defaultCleanerConfig } = options;
     if (cleaner !== null) {
@@ -114,12 +116,12 @@ export class LogManager {
   }
 
   get(tp: TopicPartition): Log | undefined {
-    return this.#logs.get(logDirectoryName(tp))?.log;
+    return this.#logs.get(partitionName(tp))?.log;
   }
 
   /** Whether the partition has a log here that is too damaged to be loaded. */
   isUnreadable(tp: TopicPartition): boolean {
-    return this.#unreadable.has(logDirectoryName(tp));
+    return this.#unreadable.has(partitionName(tp));
   }
 
   /** Whether a log has less than an earlier process of this broker has told others, because of damage. */
@@ -148,7 +150,7 @@ export class LogManager {
 
   /** The id of the dir that contains the log. */
   directoryId(tp: TopicPartition): string | undefined {
-    return this.#logs.get(logDirectoryName(tp))?.home.id;
+    return this.#logs.get(partitionName(tp))?.home.id;
   }
 
   /** The data for DescribeLogDirs: each dir with its logs and their sizes. A dir is offline if its disk fails here. */
@@ -182,14 +184,14 @@ export class LogManager {
    * @returns rejects with INCONSISTENT_TOPIC_ID if there is a log of another topic, and with KAFKA_STORAGE_ERROR
    */
   getOrCreate(tp: TopicPartition, topicId: string, directoryId?: string): Promise<Log> {
-    const name = logDirectoryName(tp);
+    const name = partitionName(tp);
     return this.#changes.run(name, async () => {
       const damage = this.#unreadable.get(name);
       if (damage !== undefined) throw damage;
       const held = this.#logs.get(name);
       if (held === undefined) return this.#create(tp, topicId, directoryId);
       const { log } = held;
-      if (log.topicId === NO_TOPIC_ID) await log.assignTopicId(topicId);
+      if (log.topicId === ZERO_UUID) await log.assignTopicId(topicId);
       if (log.topicId !== topicId) {
         throw new KafkaError(
           'INCONSISTENT_TOPIC_ID',
@@ -206,7 +208,7 @@ export class LogManager {
     if (home === undefined) {
       throw new KafkaError(
         'KAFKA_STORAGE_ERROR',
-        `there is no log dir for ${logDirectoryName(tp)}: all are offline or closed`,
+        `there is no log dir for ${partitionName(tp)}: all are offline or closed`,
       );
     }
     home.logCount++;
@@ -224,7 +226,7 @@ export class LogManager {
       return this.#create(tp, topicId);
     }
     const log = await this.#opener.open(location, true);
-    this.#logs.set(logDirectoryName(tp), { log, home });
+    this.#logs.set(partitionName(tp), { log, home });
     return log;
   }
 
@@ -239,7 +241,7 @@ export class LogManager {
   }
 
   async #delete(partitions: readonly TopicPartition[]): Promise<void> {
-    await this.#changes.runAll(partitions.map(logDirectoryName), DELETED_AT_A_TIME, async (name) => {
+    await this.#changes.runAll(partitions.map(partitionName), DELETED_AT_A_TIME, async (name) => {
       const held = this.#take(name);
       if (held === undefined) return;
       await this.futures.end(held.log.topicPartition);
@@ -251,7 +253,7 @@ export class LogManager {
 
   /** Keeps the log as `-stray`, where no broker uses it. */
   setAside(tp: TopicPartition): Promise<void> {
-    const name = logDirectoryName(tp);
+    const name = partitionName(tp);
     return this.#changes.run(name, async () => {
       const held = this.#take(name);
       if (held === undefined) return;

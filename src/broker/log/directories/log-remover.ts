@@ -3,6 +3,7 @@
  * still use its files until they are removed after `file.delete.delay.ms`.
  */
 
+import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
 import type { BackgroundTasks } from '../../../common/async/background-tasks.ts';
 import type { Clock, Timer } from '../../../common/platform/clock.ts';
 import type { FileSystem } from '../../../common/platform/files/file-system.ts';
@@ -10,7 +11,7 @@ import type { Logger } from '../../../common/platform/logging/logger.ts';
 import { inParallel } from '../in-parallel.ts';
 import type { Log } from '../log.ts';
 import type { HeldLog } from '../log-opener.ts';
-import { removedDirectoryName, type TopicPartition } from './file-names.ts';
+import { removedDirectoryName } from './file-names.ts';
 import type { LogDirectory } from './log-directory.ts';
 import { removeLogFiles } from './log-files.ts';
 

@@ -6,6 +6,7 @@
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { BATCH_HEADER_BYTES, BatchView, frameFault, LOG_OVERHEAD_BYTES } from '../../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../../protocol/records/builder.ts';
+import { LENGTH } from '../../../../protocol/records/layout.ts';
 import type { File, FileSystem } from '../../../common/platform/files/file-system.ts';
 import { batchFault } from '../appends/batch-fault.ts';
 import { type KeptSuffix, offsetOfKept, segmentFileName } from '../directories/file-names.ts';
@@ -35,7 +36,6 @@ const MAX_OFFSETS = 2 ** 31 - 1;
 const COPY_BYTES = 1024 ** 2;
 /** No batch is larger. */
 const MAX_TORN_BYTES = 2 ** 30;
-const LENGTH = 8;
 
 /**
  * The damaged parts from the first invalid batch on. None if no valid batch follows it, so that it may be a torn end.

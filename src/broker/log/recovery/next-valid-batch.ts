@@ -3,6 +3,7 @@
  * the next one begins. Otherwise every position is tried.
  */
 import { BATCH_HEADER_BYTES, BatchView, frameFault, LOG_OVERHEAD_BYTES } from '../../../../protocol/records/batch.ts';
+import { LENGTH } from '../../../../protocol/records/layout.ts';
 import { readInt32, readInt64 } from '../../../../protocol/wire/integers.ts';
 import { MIN_BATCH_BYTES } from '../segments/batch-walk.ts';
 import type { Segment } from '../segments/segment.ts';
@@ -19,7 +20,6 @@ export interface ValidBatch {
 }
 
 const WINDOW_BYTES = 1024 ** 2;
-const LENGTH = 8;
 
 /** @param position where the damaged batch begins */
 export async function nextValidBatch(

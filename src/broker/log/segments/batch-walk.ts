@@ -1,11 +1,8 @@
 /** Finds batches in a buffer by their sizes and offsets only. The batches were checked when they were written. */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { type BatchView, LOG_OVERHEAD_BYTES } from '../../../../protocol/records/batch.ts';
+import { LAST_OFFSET_DELTA, LENGTH, MAGIC } from '../../../../protocol/records/layout.ts';
 import { readInt32, readInt64 } from '../../../../protocol/wire/integers.ts';
-
-const LENGTH = 8;
-const MAGIC = 16;
-const LAST_OFFSET_DELTA = 23;
 
 export interface LocatedBatch {
   readonly batch: BatchView;

@@ -1,4 +1,5 @@
 /** AlterPartition (KIP-497, KIP-841, KIP-903): a leader proposes an ISR, and the controller accepts or refuses it. */
+import { LeaderRecoveryState } from '../../../../protocol/constants.ts';
 import type { ErrorName } from '../../../../protocol/errors.ts';
 import type { ControllerConfig } from '../controller-config.ts';
 import type { MetadataImage, PartitionRegistration } from '../image/image.ts';
@@ -9,8 +10,6 @@ import { APART, type Decision, RecordWriter } from './decision.ts';
 import { partitionChange } from './partition-change.ts';
 import { partitionSituation } from './partition-situation.ts';
 
-const RECOVERED = 0;
-const RECOVERING = 1;
 const ANY_EPOCH = -1;
 
 export interface PartitionAlteration {
@@ -93,9 +92,11 @@ function whyNot(
   const ids = newIsr.map((replica) => replica.brokerId);
   const isReplicaList = new Set(ids).size === ids.length && ids.every((id) => partition.replicas.includes(id));
   if (!isReplicaList || !ids.includes(partition.leader)) return 'INVALID_REQUEST';
-  if (leaderRecoveryState !== RECOVERED && leaderRecoveryState !== RECOVERING) return 'INVALID_REQUEST';
-  const isRecovering = leaderRecoveryState === RECOVERING;
-  if (isRecovering && (ids.length > 1 || partition.leaderRecoveryState === RECOVERED)) return 'INVALID_REQUEST';
+  if (leaderRecoveryState !== LeaderRecoveryState.RECOVERED && leaderRecoveryState !== LeaderRecoveryState.RECOVERING)
+    return 'INVALID_REQUEST';
+  const isRecovering = leaderRecoveryState === LeaderRecoveryState.RECOVERING;
+  if (isRecovering && (ids.length > 1 || partition.leaderRecoveryState === LeaderRecoveryState.RECOVERED))
+    return 'INVALID_REQUEST';
   return newIsr.every((replica) => mayBeInSync(state, replica)) ? undefined : 'INELIGIBLE_REPLICA';
 }
 

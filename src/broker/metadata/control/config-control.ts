@@ -1,14 +1,10 @@
 /** Dynamic configs of topics, brokers, groups and client metrics subscriptions, with Kafka's checks. */
+import { AlterConfigOp, ConfigResourceType } from '../../../../protocol/constants.ts';
 import { KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
 import { textKey } from '../../../common/collections/safe-keys.ts';
 import type { ControllerConfig } from '../controller-config.ts';
-import {
-  AlterConfigOp,
-  type AlterConfigsResource,
-  type AlteredConfigs,
-  type LegacyAlterConfigsResource,
-} from '../controller-requests.ts';
-import { ConfigResource, type Configs, configKey, type MetadataImage } from '../image/image.ts';
+import type { AlterConfigsResource, AlteredConfigs, LegacyAlterConfigsResource } from '../controller-requests.ts';
+import { type Configs, configKey, type MetadataImage } from '../image/image.ts';
 import type { MetadataRecord } from '../image/records.ts';
 import { checkUserRecords, type Decision, RecordWriter } from './decision.ts';
 import { isElrEnabled, MIN_ISR } from './topic-configs.ts';
@@ -181,7 +177,7 @@ export function alterResource(
     if (value === null) after.delete(key);
     else after.set(key, value);
   }
-  for (const key of resourceType === ConfigResource.TOPIC ? current.keys() : []) {
+  for (const key of resourceType === ConfigResourceType.TOPIC ? current.keys() : []) {
     if (after.has(key)) continue;
     const stored = config.storedTopicDefault?.(resourceName, key, { before: current, after }) ?? null;
     if (stored !== null) for (const configs of [changes, after]) configs.set(key, stored);
@@ -195,12 +191,12 @@ export function alterResource(
   let touchesMinIsr = false;
   for (const [name, value] of changes) {
     // Broker configs are written even if they are unchanged, so that the broker reads the files in them again.
-    if (resourceType !== ConfigResource.BROKER && (current.get(name) ?? null) === value) continue;
+    if (resourceType !== ConfigResourceType.BROKER && (current.get(name) ?? null) === value) continue;
     records.push(writer.write('ConfigRecord', { resourceType, resourceName, name, value }));
     touchesMinIsr ||= name === MIN_ISR;
   }
   if (touchesMinIsr && isElrEnabled(state)) {
-    const topicName = resourceType === ConfigResource.TOPIC ? resourceName : '';
+    const topicName = resourceType === ConfigResourceType.TOPIC ? resourceName : '';
     records.push(writer.write('ClearElrRecord', { topicName }));
   }
   return records;
@@ -209,21 +205,21 @@ export function alterResource(
 function checkResourceName(type: number, name: string): void {
   const invalid = (message: string): KafkaError => new KafkaError('INVALID_REQUEST', message);
   switch (type) {
-    case ConfigResource.TOPIC: {
+    case ConfigResourceType.TOPIC: {
       if (name === '') throw invalid('Default topic resources are not allowed.');
       const reason = invalidTopicName(name);
       if (reason !== undefined) throw new KafkaError('INVALID_TOPIC_EXCEPTION', reason);
       break;
     }
-    case ConfigResource.BROKER:
+    case ConfigResourceType.BROKER:
       if (name === '') break;
       if (!/^[+-]?\d+$/.test(name)) throw invalid('Unable to parse broker name as a base 10 number.');
       if (Number(name) < 0) throw invalid('Invalid negative broker ID.');
       break;
-    case ConfigResource.GROUP:
+    case ConfigResourceType.GROUP:
       if (name === '') throw invalid('Default group resources are not allowed.');
       break;
-    case ConfigResource.CLIENT_METRICS:
+    case ConfigResourceType.CLIENT_METRICS:
       if (name === '') throw invalid("Subscription name can't be empty");
       break;
     default:
@@ -232,10 +228,10 @@ function checkResourceName(type: number, name: string): void {
 }
 
 function checkExists(state: MetadataImage, type: number, name: string): void {
-  if (type === ConfigResource.TOPIC && !state.topicsByName.has(name)) {
+  if (type === ConfigResourceType.TOPIC && !state.topicsByName.has(name)) {
     throw new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `The topic '${name}' does not exist.`);
   }
-  if (type !== ConfigResource.BROKER || name === '') return;
+  if (type !== ConfigResourceType.BROKER || name === '') return;
   const id = Number(name);
   if (!state.brokers.has(id) && !state.controllers.has(id)) {
     throw new KafkaError('BROKER_ID_NOT_REGISTERED', `No node with id ${id} found.`);
@@ -244,7 +240,7 @@ function checkExists(state: MetadataImage, type: number, name: string): void {
 
 /** With eligible leader replicas, the cluster's value must exist and apply to all brokers. */
 function checkMinIsr(state: MetadataImage, type: number, name: string, key: string, value: string | null): void {
-  if (type !== ConfigResource.BROKER || key !== MIN_ISR || !isElrEnabled(state)) return;
+  if (type !== ConfigResourceType.BROKER || key !== MIN_ISR || !isElrEnabled(state)) return;
   if (name !== '') {
     throw new KafkaError('INVALID_CONFIG', 'Broker-level min.insync.replicas cannot be altered while ELR is enabled.');
   }

@@ -1,4 +1,5 @@
 /** UpdateFeatures (KIP-584, KIP-778), with the checks of Kafka's `FeatureControlManager`. */
+import { ConfigResourceType, UpgradeType } from '../../../../protocol/constants.ts';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import {
   ELR_VERSION,
@@ -9,13 +10,10 @@ import {
   MetadataVersion,
   supportedFeatures,
 } from '../features.ts';
-import { ConfigResource, configResource, type MetadataImage, type SupportedFeature } from '../image/image.ts';
+import { configResource, type MetadataImage, type SupportedFeature } from '../image/image.ts';
 import type { MetadataRecord } from '../image/records.ts';
 import { type Decision, RecordWriter } from './decision.ts';
 import { isElrEnabled, MIN_ISR } from './topic-configs.ts';
-
-/** Kafka's values for `upgradeType`. */
-export const UpgradeType = { UPGRADE: 1, SAFE_DOWNGRADE: 2, UNSAFE_DOWNGRADE: 3 } as const;
 
 export interface FeatureUpdate {
   readonly feature: string;
@@ -168,13 +166,13 @@ function recordsForElr(state: MetadataImage, { minInsyncReplicas }: FeatureConte
   const writer = new RecordWriter(state);
   const records: MetadataRecord[] = [];
   const set = (resourceName: string, value: string | null): void => {
-    const resourceType = ConfigResource.BROKER;
+    const resourceType = ConfigResourceType.BROKER;
     records.push(writer.write('ConfigRecord', { resourceType, resourceName, name: MIN_ISR, value }));
   };
-  if (!state.configs(ConfigResource.BROKER, '').has(MIN_ISR)) set('', String(minInsyncReplicas));
+  if (!state.configs(ConfigResourceType.BROKER, '').has(MIN_ISR)) set('', String(minInsyncReplicas));
   for (const [key, configs] of state.configsByResource) {
     const { type, name } = configResource(key);
-    if (type === ConfigResource.BROKER && name !== '' && configs.has(MIN_ISR)) set(name, null);
+    if (type === ConfigResourceType.BROKER && name !== '' && configs.has(MIN_ISR)) set(name, null);
   }
   return records;
 }

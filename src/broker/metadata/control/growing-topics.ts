@@ -5,10 +5,10 @@
  * Their `min.insync.replicas` follows, because the number of replicas limits it, and new replicas count before they
  * are in sync. Otherwise writes would wait for the new brokers, and fail for good if one of them is lost again.
  */
+import { ConfigResourceType } from '../../../../protocol/constants.ts';
 import type { ControllerConfig, GrowingTopic } from '../controller-config.ts';
 import {
   type BrokerRegistration,
-  ConfigResource,
   hasOpenDirectory,
   type MetadataDelta,
   type MetadataImage,
@@ -68,7 +68,7 @@ function minIsrChange(
   const value = wanted > highest ? highest : minInsyncReplicas;
   const changes = new Map([[MIN_ISR, value === null ? null : String(value)]]);
   return alterResource(state, config, {
-    resourceType: ConfigResource.TOPIC,
+    resourceType: ConfigResourceType.TOPIC,
     resourceName: name,
     changes,
     isNew: false,

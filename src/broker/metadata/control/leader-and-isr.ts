@@ -1,6 +1,7 @@
 /** Changes to partitions when brokers join or leave (`ReplicationControlManager.generateLeaderAndIsrUpdates`). */
+import { NO_LEADER } from '../../../../protocol/constants.ts';
 import type { ControllerConfig } from '../controller-config.ts';
-import { type MetadataImage, NO_LEADER, type PartitionRegistration, type TopicImage } from '../image/image.ts';
+import type { MetadataImage, PartitionRegistration, TopicImage } from '../image/image.ts';
 import type { MetadataRecord } from '../image/records.ts';
 import { RecordWriter } from './decision.ts';
 import { partitionChange } from './partition-change.ts';

@@ -2,17 +2,16 @@
  * ElectLeaders (KIP-460): elects the preferred replica, or any replica if there is no leader. The controller does both
  * periodically, too.
  */
+import { ElectionType, NO_LEADER } from '../../../../protocol/constants.ts';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { ControllerConfig } from '../controller-config.ts';
-import { type MetadataImage, NO_LEADER, type PartitionRegistration, type TopicImage } from '../image/image.ts';
+import type { MetadataImage, PartitionRegistration, TopicImage } from '../image/image.ts';
 import type { MetadataRecord } from '../image/records.ts';
 import { APART, checkUserRecords, type Decision, OF_A_USER_APART, RecordWriter } from './decision.ts';
 import { partitionsWhere, partitionsWithoutLeader, type TopicPartitionRegistration } from './leader-and-isr.ts';
 import { partitionChange } from './partition-change.ts';
 import { partitionSituation } from './partition-situation.ts';
 import { uncleanElectionEnabled } from './topic-configs.ts';
-
-const ElectionType = { PREFERRED: 0, UNCLEAN: 1 } as const;
 
 /** Kafka's `MAX_ELECTIONS_PER_IMBALANCE`. */
 const MAX_ELECTIONS_PER_ROUND = 1000;

@@ -2,15 +2,14 @@
  * Computes a partition's next state: leader, ISR, eligible leader replicas (KIP-966), and replicas during a
  * reassignment. Returns a PartitionChangeRecord, or nothing if the partition does not change.
  */
+import { LeaderRecoveryState, NO_LEADER } from '../../../../protocol/constants.ts';
 import type { Encodable } from '../../../../protocol/schema/table.ts';
 import { MetadataVersion } from '../features.ts';
-import { DirectoryId, NO_LEADER, type PartitionRegistration } from '../image/image.ts';
+import { DirectoryId, type PartitionRegistration } from '../image/image.ts';
 import type { metadataRecords } from '../image/records.ts';
 import { type Assignment, completedReassignment } from './reassignment.ts';
 
 type PartitionChange = Encodable<(typeof metadataRecords)['PartitionChangeRecord']>;
-
-const RECOVERING = 1;
 
 /** Whom to elect: only the preferred replica, any in-sync replica, or at worst an out-of-sync one. */
 export type Election = 'preferred' | 'online' | 'unclean';
@@ -67,7 +66,7 @@ export function partitionChange(situation: PartitionSituation): PartitionChange 
   const lastKnownElr = elrEnabled && leaderChanges ? lastKnown(partition, leader) : undefined;
   const reportedState = situation.leaderRecoveryState ?? partition.leaderRecoveryState;
   const isRecovering = reportedState === partition.leaderRecoveryState && leaderChanges && unclean;
-  const leaderRecoveryState = isRecovering ? RECOVERING : reportedState;
+  const leaderRecoveryState = isRecovering ? LeaderRecoveryState.RECOVERING : reportedState;
   const changes: Omit<PartitionChange, 'topicId' | 'partitionId'> = {
     ...(isrChanges ? { isr } : {}),
     ...(leaderChanges || needsEpoch ? { leader } : {}),

@@ -3,10 +3,11 @@
  * running broker.
  */
 
+import { ConfigResourceType } from '../../../../protocol/constants.ts';
 import { survivesReset } from '../../../common/config/system-topics.ts';
 import type { ControllerConfig } from '../controller-config.ts';
 import { quotaEntityParts } from '../image/client-quotas.ts';
-import { ConfigResource, configResource, type MetadataImage } from '../image/image.ts';
+import { configResource, type MetadataImage } from '../image/image.ts';
 import type { MetadataRecord } from '../image/records.ts';
 import { securityRecords } from '../image/security-records.ts';
 import { type Decision, RecordWriter, WHOLE } from './decision.ts';
@@ -27,10 +28,10 @@ export function resetMetadata(
   for (const [key, configs] of state.configsByResource) {
     const { type: resourceType, name: resourceName } = configResource(key);
     // A topic's configs are removed with it.
-    if (resourceType === ConfigResource.TOPIC && state.topicsByName.has(resourceName)) continue;
+    if (resourceType === ConfigResourceType.TOPIC && state.topicsByName.has(resourceName)) continue;
     for (const [name, before] of configs) {
       // With ELR the cluster always has a minimum ISR in the metadata (KIP-966).
-      const isKept = resourceType === ConfigResource.BROKER && resourceName === '' && name === MIN_ISR;
+      const isKept = resourceType === ConfigResourceType.BROKER && resourceName === '' && name === MIN_ISR;
       const value = isKept && isElrEnabled(state) ? String(minInsyncReplicas) : null;
       if (value !== before) records.push(writer.write('ConfigRecord', { resourceType, resourceName, name, value }));
     }

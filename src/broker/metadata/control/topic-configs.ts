@@ -1,18 +1,20 @@
 /** Configs that the controller needs itself. As in Kafka, the order is topic, node, cluster default, static. */
+import { ConfigResourceType } from '../../../../protocol/constants.ts';
 import type { ControllerConfig } from '../controller-config.ts';
 import { ELR_VERSION, METADATA_VERSION, MetadataVersion } from '../features.ts';
-import { ConfigResource, type MetadataImage } from '../image/image.ts';
+import type { MetadataImage } from '../image/image.ts';
 
 const UNCLEAN_ELECTION = 'unclean.leader.election.enable';
 export const MIN_ISR = 'min.insync.replicas';
 
 function effective(state: MetadataImage, config: ControllerConfig, topic: string, key: string): string | undefined {
-  return state.configs(ConfigResource.TOPIC, topic).get(key) ?? altered(state, config, key);
+  return state.configs(ConfigResourceType.TOPIC, topic).get(key) ?? altered(state, config, key);
 }
 
 function altered(state: MetadataImage, { nodeId }: ControllerConfig, key: string): string | undefined {
   return (
-    state.configs(ConfigResource.BROKER, String(nodeId)).get(key) ?? state.configs(ConfigResource.BROKER, '').get(key)
+    state.configs(ConfigResourceType.BROKER, String(nodeId)).get(key) ??
+    state.configs(ConfigResourceType.BROKER, '').get(key)
   );
 }
 

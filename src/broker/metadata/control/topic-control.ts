@@ -1,5 +1,6 @@
 /** Creates topics and partitions completely or not at all, with Kafka's checks in the same order. */
 
+import { ConfigResourceType } from '../../../../protocol/constants.ts';
 import { KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
 import { ZERO_UUID } from '../../../../protocol/wire/uuid-text.ts';
 import { REMOTE_METADATA_TOPIC } from '../../../common/config/system-topics.ts';
@@ -13,7 +14,7 @@ import type {
   DeletedTopic,
   TopicReference,
 } from '../controller-requests.ts';
-import { ConfigResource, type MetadataImage, type TopicImage } from '../image/image.ts';
+import type { MetadataImage, TopicImage } from '../image/image.ts';
 import type { MetadataRecord } from '../image/records.ts';
 import { alterResource } from './config-control.ts';
 import { type Decision, type DecisionPorts, MAX_USER_RECORDS, RecordWriter } from './decision.ts';
@@ -115,7 +116,7 @@ function newTopicConfigs(state: MetadataImage, config: ControllerConfig, topic: 
   const wanted = new Map(topic.configs.map(({ name, value }) => [name, value!]));
   const changes = config.newTopicConfigs?.(topic.name, wanted) ?? wanted;
   if (changes.size === 0) return [];
-  const resource = { resourceType: ConfigResource.TOPIC, resourceName: topic.name };
+  const resource = { resourceType: ConfigResourceType.TOPIC, resourceName: topic.name };
   return alterResource(state, config, { ...resource, changes, isNew: true });
 }
 
@@ -254,7 +255,8 @@ export function deleteTopics(
 /** Apache Kafka deletes the topic, and with it the only list of the remote segments. */
 function checkNothingIsTiered(state: MetadataImage): void {
   for (const { name } of state.topicsByName.values()) {
-    if (state.configs(ConfigResource.TOPIC, name).get(REMOTE_STORAGE_ENABLE)?.trim().toLowerCase() !== 'true') continue;
+    if (state.configs(ConfigResourceType.TOPIC, name).get(REMOTE_STORAGE_ENABLE)?.trim().toLowerCase() !== 'true')
+      continue;
     const why = `Without ${REMOTE_METADATA_TOPIC}, the tiered records of ${name} would be lost.`;
     throw new KafkaError('INVALID_REQUEST', `${why} Delete the tiered topics first.`);
   }

@@ -1,5 +1,5 @@
 /** Checks topic names, with Kafka's error messages. */
-import { METADATA_TOPIC } from '../../raft/raft-log.ts';
+import { METADATA_TOPIC } from '../../../../protocol/topic-partition.ts';
 
 const MAX_NAME = 249;
 const LEGAL = /^[a-zA-Z0-9._-]+$/;

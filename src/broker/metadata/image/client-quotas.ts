@@ -1,5 +1,6 @@
 /** Client quotas (KIP-546): limits by user, client id, both, or IP address. A null name means the default of a type. */
 
+import { QuotaMatchType } from '../../../../protocol/constants.ts';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { textKey } from '../../../common/collections/safe-keys.ts';
 import type { RecordOf } from './records.ts';
@@ -41,8 +42,6 @@ export function replayClientQuota(
   else values.set(key, value);
   return values.size === 0 ? undefined : { entity: before?.entity ?? quotaEntity(entity), values };
 }
-
-const MatchType = { EXACT: 0, DEFAULT: 1, SPECIFIED: 2 } as const;
 
 export interface QuotaFilter {
   readonly components: readonly {
@@ -87,13 +86,13 @@ export function matchingQuotas(quotas: Iterable<ClientQuotas>, { components, str
 
 function wantedName(matchType: number, match: string | null): string | null | undefined {
   switch (matchType) {
-    case MatchType.EXACT:
+    case QuotaMatchType.EXACT:
       if (match === null) throw invalid('Request specified MATCH_TYPE_EXACT, but set match string to null.');
       return match;
-    case MatchType.DEFAULT:
+    case QuotaMatchType.DEFAULT:
       if (match !== null) throw invalid('Request specified MATCH_TYPE_DEFAULT, but also specified a match string.');
       return null;
-    case MatchType.SPECIFIED:
+    case QuotaMatchType.SPECIFIED:
       if (match !== null) throw invalid('Request specified MATCH_TYPE_SPECIFIED, but also specified a match string.');
       return undefined;
     default:

@@ -2,6 +2,7 @@
  * Replays records onto an image and creates the next image and the delta. This is the only place that interprets
  * records; the controller and the broker both use it.
  */
+import { ConfigResourceType } from '../../../../protocol/constants.ts';
 import { withChanges } from '../../../common/collections/layered-map.ts';
 import { type ClientQuotas, quotaEntity, quotaKey, replayClientQuota } from './client-quotas.ts';
 import type {
@@ -13,7 +14,7 @@ import type {
   MetadataImage,
   PartitionRegistration,
 } from './image.ts';
-import { ConfigResource, configKey, makeImage } from './image.ts';
+import { configKey, makeImage } from './image.ts';
 import { keptIdentity } from './kept-records.ts';
 import type { MetadataRecord, RecordOf } from './records.ts';
 import { type ScramCredential, scramKey } from './scram-credentials.ts';
@@ -62,7 +63,7 @@ export class ImageBuilder {
         this.#topics.changePartition(record.value);
         break;
       case 'RemoveTopicRecord':
-        this.#configs.delete(configKey(ConfigResource.TOPIC, this.#topics.remove(record.value.topicId)));
+        this.#configs.delete(configKey(ConfigResourceType.TOPIC, this.#topics.remove(record.value.topicId)));
         break;
       case 'ClearElrRecord':
         this.#topics.clearElr(record.value.topicName);

@@ -7,17 +7,6 @@ import type { ClientQuotas } from './client-quotas.ts';
 import type { MetadataRecord } from './records.ts';
 import type { ScramCredential } from './scram-credentials.ts';
 
-/** Kafka's codes of resource types in ConfigRecord and the config APIs. */
-export const ConfigResource = {
-  TOPIC: 2,
-  BROKER: 4,
-  BROKER_LOGGER: 8,
-  CLIENT_METRICS: 16,
-  GROUP: 32,
-} as const;
-
-/** The partition has no leader and is offline. */
-export const NO_LEADER = -1;
 /** Reserved directory ids: migrating from a broker without directory ids; not assigned yet; in an offline directory. */
 export const DirectoryId = {
   MIGRATING: ZERO_UUID,

@@ -3,6 +3,7 @@
  * brokers. It is an ordinary client of the cluster, with the login that brokers use among themselves (ADR 0062).
  */
 import { KafkaError } from '../../../../protocol/errors.ts';
+import { partitionName } from '../../../../protocol/topic-partition.ts';
 import { type Layout, type Move, REASONS } from '../../../admin/balancer/layout.ts';
 import { planBalance, planRemoval } from '../../../admin/balancer/plan.ts';
 import { count, type Finding } from '../../../admin/health/finding.ts';
@@ -11,7 +12,6 @@ import { removeReassignmentThrottles } from '../../../admin/reassignment-throttl
 import { cancelOwnReassignments, cancelReassignments, executeReassignments } from '../../../admin/reassignments.ts';
 import { clientConfig } from '../../../client/client-config.ts';
 import { Cluster } from '../../../client/cluster.ts';
-import { partitionName } from '../../../client/offsets.ts';
 import { sleep } from '../../../common/async/sleep.ts';
 import { AUTO_BALANCE_REPORT } from '../../../common/config/balance-keys.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';

@@ -1,9 +1,10 @@
 /** When brokers and partitions have last changed. Each broker keeps this, so that it can take over the balancing at any time. */
+import { ConfigResourceType } from '../../../../protocol/constants.ts';
+import { partitionName } from '../../../../protocol/topic-partition.ts';
 import { RATES } from '../../../admin/reassignment-throttles.ts';
-import { partitionName } from '../../../client/offsets.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 import { isReassigning } from '../../metadata/control/reassignment.ts';
-import { ConfigResource, type MetadataDelta, type MetadataImage } from '../../metadata/image/image.ts';
+import type { MetadataDelta, MetadataImage } from '../../metadata/image/image.ts';
 import { batchIn } from './stored-batch.ts';
 
 export class ClusterHistory {
@@ -86,6 +87,6 @@ export class ClusterHistory {
 
 function brokersWith(image: MetadataImage, rate: number) {
   return [...image.brokers.values()].filter(({ id }) =>
-    RATES.some((name) => image.configs(ConfigResource.BROKER, `${id}`).get(name) === `${rate}`),
+    RATES.some((name) => image.configs(ConfigResourceType.BROKER, `${id}`).get(name) === `${rate}`),
   );
 }

@@ -1,8 +1,9 @@
 /** The moves that automatic balancing has begun. They are in the metadata, so that another broker can end them (ADR 0062). */
+import { AlterConfigOp } from '../../../../protocol/constants.ts';
 import type { Move } from '../../../admin/balancer/layout.ts';
 import { ALL_BROKERS } from '../../../admin/excluded-brokers.ts';
 import type { Cluster } from '../../../client/cluster.ts';
-import { alterConfigs, ConfigOperation } from '../../../client/configs.ts';
+import { alterConfigs } from '../../../client/configs.ts';
 import type { MetadataImage } from '../../metadata/image/image.ts';
 
 const KEY = 'samsa.auto.balance.moves';
@@ -27,7 +28,7 @@ export function batchIn(image: MetadataImage): Batch | undefined {
 
 /** Null removes the stored batch. */
 export function storeBatch(cluster: Cluster, batch: Batch | null): Promise<void> {
-  const configOperation = batch === null ? ConfigOperation.DELETE : ConfigOperation.SET;
+  const configOperation = batch === null ? AlterConfigOp.DELETE : AlterConfigOp.SET;
   const change = { name: KEY, value: batch && JSON.stringify(batch), configOperation };
   return cluster.retrying(() => alterConfigs(cluster, ALL_BROKERS, [change]));
 }

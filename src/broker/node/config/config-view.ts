@@ -1,3 +1,4 @@
+import { ConfigResourceType } from '../../../../protocol/constants.ts';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { ConfigError } from '../../../common/config/config-error.ts';
 import { findBrokerKey, type Settings } from '../../../common/config/settings.ts';
@@ -35,7 +36,7 @@ import type { LogConfig } from '../../log/log-config.ts';
 import { replicasByDefault } from '../../metadata/control/replica-placement.ts';
 import { invalidTopicName } from '../../metadata/control/topic-names.ts';
 import type { ControllerConfig } from '../../metadata/controller-config.ts';
-import { ConfigResource, type Configs, type MetadataImage } from '../../metadata/image/image.ts';
+import type { Configs, MetadataImage } from '../../metadata/image/image.ts';
 import { growingTopics } from './coordinator-topics.ts';
 import { cleanerConfig } from './settings.ts';
 
@@ -107,7 +108,7 @@ export class ConfigView {
       isListConfig: (resourceType, key) => catalogueKey(resourceType, key)?.type === 'LIST',
       defaultConfig: (resourceType, key) => {
         const { settings } = this.#config;
-        if (resourceType === ConfigResource.BROKER) return settings.text(key) ?? undefined;
+        if (resourceType === ConfigResourceType.BROKER) return settings.text(key) ?? undefined;
         return findTopicKey(key) === undefined ? undefined : (topicDefault(settings, key) ?? undefined);
       },
     };
@@ -122,7 +123,7 @@ export class ConfigView {
   logConfig(topic: string): LogConfig {
     const current = this.current();
     if (this.#logConfigs.of !== current) this.#logConfigs = { of: current, byOverrides: new WeakMap() };
-    const overrides = this.#image()?.configs(ConfigResource.TOPIC, topic) ?? NO_OVERRIDES;
+    const overrides = this.#image()?.configs(ConfigResourceType.TOPIC, topic) ?? NO_OVERRIDES;
     const { byOverrides } = this.#logConfigs;
     const config = byOverrides.get(overrides) ?? logConfigFor(current, overrides);
     byOverrides.set(overrides, config);
@@ -171,24 +172,24 @@ export class ConfigView {
   /** DescribeConfigs for a resource. Throws `KafkaError` if it does not exist or its type is unknown. */
   describe(resourceType: number, name: string): ConfigEntry[] {
     switch (resourceType) {
-      case ConfigResource.TOPIC:
+      case ConfigResourceType.TOPIC:
         return this.#describeTopic(name);
-      case ConfigResource.BROKER:
+      case ConfigResourceType.BROKER:
         if (name === '') return describeClusterConfigs(this.#dynamic());
         this.#checkOwnId(name, `${this.#config.nodeId} or empty string,`);
         return this.#withReplicasByDefault(
           this.#described(resourceType, NO_OVERRIDES, (_, dynamic) => describeBrokerConfigs(this.#config, dynamic)),
         );
-      case ConfigResource.BROKER_LOGGER:
+      case ConfigResourceType.BROKER_LOGGER:
         if (name === '') throw new KafkaError('INVALID_REQUEST', 'Broker id must not be empty');
         this.#checkOwnId(name, String(this.#config.nodeId));
         return describeLoggers(this.#loggers.levels());
-      case ConfigResource.CLIENT_METRICS:
+      case ConfigResourceType.CLIENT_METRICS:
         if (name === '') {
           throw new KafkaError('INVALID_REQUEST', 'Client metrics subscription name must not be empty');
         }
         return this.#described(resourceType, this.#configsOf(resourceType, name), describeClientMetricsConfigs);
-      case ConfigResource.GROUP:
+      case ConfigResourceType.GROUP:
         if (name === '') throw new KafkaError('INVALID_REQUEST', 'Group name must not be empty');
         return this.#described(resourceType, this.#configsOf(resourceType, name), (own, dynamic) =>
           describeGroupConfigs(this.#config, own, dynamic),
@@ -203,7 +204,7 @@ export class ConfigView {
     name: string,
     wanted: readonly { readonly name: string; readonly value: string | null }[],
   ): ConfigEntry[] {
-    const named = new Map<string, string>(this.#image()?.configs(ConfigResource.TOPIC, name) ?? []);
+    const named = new Map<string, string>(this.#image()?.configs(ConfigResourceType.TOPIC, name) ?? []);
     for (const { name: key, value } of wanted) if (value !== null) named.set(key, value);
     const overrides = newTopicOverrides(this.current(), name, named);
     if (overrides.size === 0) return this.#describedTopic(NO_OVERRIDES);
@@ -241,19 +242,19 @@ export class ConfigView {
     before: ReadonlyMap<string, string> = NO_OVERRIDES,
   ): void {
     switch (resourceType) {
-      case ConfigResource.TOPIC:
+      case ConfigResourceType.TOPIC:
         validateTopicConfigs(this.current(), configs, { topic: name, before });
         break;
-      case ConfigResource.BROKER:
+      case ConfigResourceType.BROKER:
         // Other brokers have checked their configs before they forwarded them.
         if (name !== '' && Number(name) !== this.#config.nodeId) break;
         validateBrokerConfigs(this.current().settings, name, configs);
         this.#checkRunnable(name, configs);
         break;
-      case ConfigResource.GROUP:
+      case ConfigResourceType.GROUP:
         validateGroupConfigs(this.current().settings, configs);
         break;
-      case ConfigResource.CLIENT_METRICS:
+      case ConfigResourceType.CLIENT_METRICS:
         validateClientMetricsConfigs(configs);
         break;
     }
@@ -269,11 +270,11 @@ export class ConfigView {
     const image = this.#image();
     if (image?.topicsByName.has(name) !== true)
       throw new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `there is no topic ${name}`);
-    return this.#describedTopic(image.configs(ConfigResource.TOPIC, name));
+    return this.#describedTopic(image.configs(ConfigResourceType.TOPIC, name));
   }
 
   #describedTopic(configs: Configs): ConfigEntry[] {
-    return this.#described(ConfigResource.TOPIC, configs, (own, dynamic) =>
+    return this.#described(ConfigResourceType.TOPIC, configs, (own, dynamic) =>
       describeTopicConfigs(this.#config, own, dynamic),
     );
   }
@@ -299,8 +300,8 @@ export class ConfigView {
     const image = this.#image();
     if (image === undefined) return NO_DYNAMIC_CONFIGS;
     return {
-      broker: image.configs(ConfigResource.BROKER, String(this.#config.nodeId)),
-      clusterDefault: image.configs(ConfigResource.BROKER, ''),
+      broker: image.configs(ConfigResourceType.BROKER, String(this.#config.nodeId)),
+      clusterDefault: image.configs(ConfigResourceType.BROKER, ''),
     };
   }
 
@@ -375,9 +376,9 @@ export class ConfigView {
 }
 
 function catalogueKey(resourceType: number, key: string): { readonly type: string } | undefined {
-  if (resourceType === ConfigResource.TOPIC) return findTopicKey(key);
+  if (resourceType === ConfigResourceType.TOPIC) return findTopicKey(key);
   // Kafka does not treat configs of groups and client metrics as lists, so nothing can be appended to them.
-  return resourceType === ConfigResource.BROKER ? findBrokerKey(key) : undefined;
+  return resourceType === ConfigResourceType.BROKER ? findBrokerKey(key) : undefined;
 }
 
 function topicDefault(settings: Settings, key: string): string | null {

@@ -26,6 +26,7 @@ import {
   assignReplicasToDirsResponse,
 } from '../../../../protocol/schema/73-assign-replicas-to-dirs.ts';
 import type { Decoded, Encodable, Message } from '../../../../protocol/schema/table.ts';
+import { METADATA_TOPIC } from '../../../../protocol/topic-partition.ts';
 import type { Api } from '../../../client/broker-connection.ts';
 import { CloseConnection } from '../../handlers/handler.ts';
 import type { RequestContext } from '../../handlers/request-context.ts';
@@ -39,7 +40,6 @@ import type {
   CreatableTopic,
   ProducerIdBlock,
 } from '../../metadata/controller-requests.ts';
-import { METADATA_TOPIC } from '../../raft/raft-log.ts';
 import { ENVELOPE, envelopeOf } from '../peers/user-link.ts';
 import { ActiveController, type ActiveControllerOptions } from './active-controller.ts';
 

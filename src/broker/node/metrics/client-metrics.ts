@@ -5,6 +5,7 @@
  * the first call of `samples()` on.
  */
 
+import { ConfigResourceType } from '../../../../protocol/constants.ts';
 import { KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
 import { compressionType, decompress } from '../../../../protocol/records/compression.ts';
 import { crc32c } from '../../../../protocol/records/crc32c.ts';
@@ -17,13 +18,7 @@ import type { Logger } from '../../../common/platform/logging/logger.ts';
 import { type Random, randomUuid } from '../../../common/platform/random.ts';
 import { type ClientMetricsSubscription, clientMetricsSubscription } from '../../config/client-metrics-config.ts';
 import type { ClientDescription, InstanceSubscription, Push } from '../../handlers/context.ts';
-import {
-  ConfigResource,
-  type Configs,
-  configResource,
-  DirectoryId,
-  type MetadataImage,
-} from '../../metadata/image/image.ts';
+import { type Configs, configResource, DirectoryId, type MetadataImage } from '../../metadata/image/image.ts';
 import { ClientMetricTotals, type ClientSample } from './client-metric-totals.ts';
 import type { decodeMetrics } from './otlp-metrics.ts';
 
@@ -256,7 +251,7 @@ export class ClientMetrics {
     if (configsByResource === this.#configs) return this.#subscriptions;
     this.#configs = configsByResource;
     const configured = Array.from(configsByResource, ([key, configs]) => ({ ...configResource(key), configs })).filter(
-      ({ type }) => type === ConfigResource.CLIENT_METRICS,
+      ({ type }) => type === ConfigResourceType.CLIENT_METRICS,
     );
     // Changes of other configs do not affect the instances.
     const described = JSON.stringify(configured.map(({ name, configs }) => [name, ...configs]));

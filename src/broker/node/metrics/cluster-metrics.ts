@@ -1,5 +1,6 @@
+import { ConfigResourceType, NO_LEADER } from '../../../../protocol/constants.ts';
 import { counter, gauge, type MetricFamily, type Sample } from '../../../common/metrics/metric-family.ts';
-import { ConfigResource, isReplicaOffline, type MetadataImage, NO_LEADER } from '../../metadata/image/image.ts';
+import { isReplicaOffline, type MetadataImage } from '../../metadata/image/image.ts';
 import type { ObservedNode } from './observed-parts.ts';
 
 const MIN_ISR = 'min.insync.replicas';
@@ -116,7 +117,8 @@ export async function clusterMetrics({
 /** The topic's value, else the cluster's, else the broker's. */
 function minInSyncReplicas(image: MetadataImage, topic: string, ofBroker: number): number {
   const set =
-    image.configs(ConfigResource.TOPIC, topic).get(MIN_ISR) ?? image.configs(ConfigResource.BROKER, '').get(MIN_ISR);
+    image.configs(ConfigResourceType.TOPIC, topic).get(MIN_ISR) ??
+    image.configs(ConfigResourceType.BROKER, '').get(MIN_ISR);
   return set === undefined ? ofBroker : Number(set);
 }
 

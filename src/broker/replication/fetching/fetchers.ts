@@ -2,8 +2,8 @@
  * Makes every follower on this broker fetch from its leader. Each leader broker has `num.replica.fetchers` fetchers with
  * a connection each, and as many for replicas that are behind. Corresponds to Kafka's `ReplicaFetcherManager`.
  */
+import { NO_LEADER } from '../../../../protocol/constants.ts';
 import { partitionForKey } from '../../../common/collections/java-hash.ts';
-import { NO_LEADER } from '../../metadata/image/image.ts';
 import type { Follower } from '../follower.ts';
 import type { Partition } from '../partition.ts';
 import type { ReplicaManager } from '../replica-manager.ts';

@@ -2,6 +2,7 @@
  * The follower's side of an incremental fetch session (KIP-227): decides which partitions a request has to name.
  * Corresponds to Kafka's `FetchSessionHandler`; `fetch-session.ts` is the leader's side.
  */
+import { INITIAL_EPOCH, INVALID_SESSION_ID } from '../../../../protocol/constants.ts';
 import { ErrorCode, errorName, KafkaError } from '../../../../protocol/errors.ts';
 import type { fetchRequest, fetchResponse } from '../../../../protocol/schema/01-fetch.ts';
 import type { Decoded, Encodable } from '../../../../protocol/schema/table.ts';
@@ -10,8 +11,6 @@ import type { FollowedPartition } from './followed-partition.ts';
 type Topic = NonNullable<Encodable<typeof fetchRequest>['topics']>[number];
 type WantedPartition = NonNullable<Topic['partitions']>[number];
 
-const NO_SESSION = 0;
-const FIRST_EPOCH = 0;
 const LAST_EPOCH = 0x7fffffff;
 /** The leader has lost or closed the session. The next request begins another one. */
 const SESSION_ERRORS: ReadonlySet<number> = new Set([
@@ -21,8 +20,8 @@ const SESSION_ERRORS: ReadonlySet<number> = new Set([
 ]);
 
 export class LeaderSession {
-  #id = NO_SESSION;
-  #epoch = FIRST_EPOCH;
+  #id = INVALID_SESSION_ID;
+  #epoch = INITIAL_EPOCH;
   #isRefused = false;
   readonly #partitions = new Set<FollowedPartition>();
   /** In an open session, the partitions whose parameters have changed. */
@@ -35,7 +34,7 @@ export class LeaderSession {
 
   /** Whether the leader knows the partitions, so that a request names only changes. */
   get isOpen(): boolean {
-    return this.#epoch !== FIRST_EPOCH;
+    return this.#epoch !== INITIAL_EPOCH;
   }
 
   /** Whether the next answer will open the session. */
@@ -96,7 +95,7 @@ export class LeaderSession {
       if (SESSION_ERRORS.has(errorCode)) return false;
       throw new KafkaError(errorName(errorCode), `the leader refused a fetch: ${errorName(errorCode)}`);
     }
-    if (sessionId === NO_SESSION) {
+    if (sessionId === INVALID_SESSION_ID) {
       // The leader has no free slot. Then every request names all partitions.
       this.#isRefused = !this.isOpen;
       this.close();
@@ -110,6 +109,6 @@ export class LeaderSession {
 
   /** The next request begins a new session. */
   close(): void {
-    this.#epoch = FIRST_EPOCH;
+    this.#epoch = INITIAL_EPOCH;
   }
 }

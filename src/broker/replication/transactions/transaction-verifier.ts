@@ -3,9 +3,9 @@
  * transaction are appended (KIP-890). Kafka's `AddPartitionsToTxnManager`.
  */
 import { type ErrorName, KafkaError } from '../../../../protocol/errors.ts';
+import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
 import { sleep } from '../../../common/async/sleep.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
-import type { TopicPartition } from '../../log/log.ts';
 
 /** A producer in its transaction. */
 export interface TransactionalProducer {

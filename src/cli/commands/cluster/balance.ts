@@ -1,12 +1,12 @@
 /** `samsa cluster balance`, and how moves are shown and followed. */
 
+import { partitionName } from '../../../../protocol/topic-partition.ts';
 import { balanceCluster, type Preview, previewBalance, type RunEvent } from '../../../admin/balance.ts';
 import { REASONS } from '../../../admin/balancer/layout.ts';
 import { bytesOf, sharesOf } from '../../../admin/balancer/shares.ts';
 import { valueOnAnyBroker } from '../../../admin/excluded-brokers.ts';
 import { count } from '../../../admin/health/finding.ts';
 import { cancelAllReassignments } from '../../../admin/reassignments.ts';
-import { partitionName } from '../../../client/offsets.ts';
 import { AUTO_BALANCE } from '../../../common/config/balance-keys.ts';
 import { bytesPerSecondOf, withoutUnit } from '../../../common/config/units.ts';
 import { ExitCode } from '../../exit-code.ts';

@@ -1,8 +1,8 @@
 /** `samsa cluster elect`. */
 import { createInterface } from 'node:readline';
+import { partitionName } from '../../../../protocol/topic-partition.ts';
 import { type Election, holdElections, planElections } from '../../../admin/elections.ts';
 import { count } from '../../../admin/health/finding.ts';
-import { partitionName } from '../../../client/offsets.ts';
 import { ExitCode } from '../../exit-code.ts';
 import { type Session, UsageError } from '../session.ts';
 import type { ChoiceFlags } from './reassignments.ts';

@@ -1,5 +1,6 @@
 /** `samsa cluster moves` and `samsa cluster throttle`. */
 import { text as readAll } from 'node:stream/consumers';
+import { partitionName } from '../../../../protocol/topic-partition.ts';
 import { count } from '../../../admin/health/finding.ts';
 import {
   type Assignment,
@@ -10,7 +11,6 @@ import {
 } from '../../../admin/manual-reassignments.ts';
 import type { Transfer } from '../../../admin/reassignments.ts';
 import { listThrottles, removeThrottles, setThrottle, type Throttles } from '../../../admin/replication-throttles.ts';
-import { partitionName } from '../../../client/offsets.ts';
 import { parseAssignment, readText, type Session, UsageError } from '../session.ts';
 import { type MoveFlags, rateOf, showEvent, stoppable } from './balance.ts';
 

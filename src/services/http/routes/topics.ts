@@ -1,11 +1,16 @@
 import type { FastifyInstance } from 'fastify';
+import {
+  ConfigResourceType,
+  ConfigSource,
+  EARLIEST_TIMESTAMP,
+  LATEST_TIMESTAMP,
+} from '../../../../protocol/constants.ts';
 import { ErrorCode, KafkaError } from '../../../../protocol/errors.ts';
 import { topicTiers } from '../../../admin/tiers.ts';
 import type { TopicMetadata } from '../../../client/cluster.ts';
-import { ConfigResourceType, describeConfigs } from '../../../client/configs.ts';
+import { describeConfigs } from '../../../client/configs.ts';
 import { errorOf, throwIfFailed } from '../../../client/errors.ts';
 import type { LocalClient } from '../../../client/local/local-client.ts';
-import { EARLIEST, LATEST } from '../../../client/offsets.ts';
 import { refuseUnknownTopicConfigs } from '../../../common/config/topic-keys.ts';
 import { unitOf, withoutUnit } from '../../../common/config/units.ts';
 import type { HttpContext } from '../context.ts';
@@ -13,9 +18,6 @@ import type { FromSchema } from '../open-api/from-schema.ts';
 import { failures } from '../open-api/schemas.ts';
 import { newTopic, topicDetails, topicList, topicParams, topicSummary } from '../open-api/topics.ts';
 import { topicSizes } from '../topic-sizes.ts';
-
-/** Kafka's `TOPIC_CONFIG` of `ConfigEntry.ConfigSource`: set for the topic itself. */
-const SET_FOR_TOPIC = 1;
 
 type Topic = FromSchema<typeof topicSummary>;
 type TopicRoute = { Params: FromSchema<typeof topicParams> };
@@ -137,12 +139,12 @@ async function describe(
   const { partitions } = topic;
   const indexes = partitions.flatMap(({ partitionIndex, leaderId }) => (leaderId < 0 ? [] : [partitionIndex]));
   const [earliest, latest, configs] = await Promise.all([
-    client.listOffsets(name, indexes, EARLIEST),
-    client.listOffsets(name, indexes, LATEST),
+    client.listOffsets(name, indexes, EARLIEST_TIMESTAMP),
+    client.listOffsets(name, indexes, LATEST_TIMESTAMP),
     configsOf(client, name),
   ]);
   const tiers = await topicTiers(client.cluster, topic, configs ?? []);
-  const own = configs?.filter(({ configSource }) => configSource === SET_FOR_TOPIC);
+  const own = configs?.filter(({ configSource }) => configSource === ConfigSource.TOPIC_CONFIG);
   return {
     ...summary(topic, context),
     partitions: partitions.map(({ partitionIndex, leaderId, replicaNodes, isrNodes }) => ({

@@ -6,7 +6,8 @@
 import { ErrorCode } from '../../../../protocol/errors.ts';
 import { buildBatch } from '../../../../protocol/records/builder.ts';
 import { produceRequest, produceResponse } from '../../../../protocol/schema/00-produce.ts';
-import type { Cluster, TopicPartition } from '../../../client/cluster.ts';
+import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
+import type { Cluster } from '../../../client/cluster.ts';
 import { throwIfFailed } from '../../../client/errors.ts';
 import { type FetchedPartition, Fetcher } from '../../../client/fetch.ts';
 import { toRecord } from '../../../client/messages.ts';

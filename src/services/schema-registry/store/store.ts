@@ -3,9 +3,11 @@
  * earlier changes, whichever broker made them, and the topic's ACLs and the caller's quotas apply. There is no elected writer:
  * `append-at.ts` lets one of several simultaneous changes through, and the others are decided again.
  */
+import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../../../protocol/constants.ts';
 import { KafkaError } from '../../../../protocol/errors.ts';
-import { type Cluster, mayPass, type TopicPartition } from '../../../client/cluster.ts';
-import { EARLIEST, LATEST, listOffsetsOnce, partitionName } from '../../../client/offsets.ts';
+import { partitionName, type TopicPartition } from '../../../../protocol/topic-partition.ts';
+import { type Cluster, mayPass } from '../../../client/cluster.ts';
+import { listOffsetsOnce } from '../../../client/offsets.ts';
 import { Mutex } from '../../../common/async/mutex.ts';
 import type { Scheduler } from '../../../common/async/scheduler.ts';
 import { appendAt, readFrom } from './append-at.ts';
@@ -104,7 +106,7 @@ export class SchemaStore {
   async #catchUp(cluster: Cluster, topicId: string): Promise<Copy> {
     const [known, knownOffset] = [this.#copy, this.#copy?.offset ?? 0];
     // Unlike Fetch, ListOffsets fails until a new leader knows what is committed (KIP-207).
-    const end = await this.#offset(cluster, LATEST);
+    const end = await this.#offset(cluster, LATEST_TIMESTAMP);
     // The topic was created again, or has lost records in an unclean election.
     if (known !== undefined && (known.topicId !== topicId || end < knownOffset)) this.#drop(known);
     for (;;) {
@@ -135,7 +137,7 @@ export class SchemaStore {
   async #load(cluster: Cluster, topicId: string, end: number): Promise<void> {
     if (this.#loading !== undefined) return void (await this.#loading);
     const load = async (): Promise<void> => {
-      const offset = await this.#offset(cluster, EARLIEST);
+      const offset = await this.#offset(cluster, EARLIEST_TIMESTAMP);
       const copy = { topicId, state: new RegistryState(), offset, isChecked: false };
       while (copy.offset < end) await this.#readMore(cluster, copy, true);
       this.#copy = copy;

@@ -1,4 +1,5 @@
 /** The registry's topic: one compacted partition. */
+import { ConfigResourceType } from '../../../../protocol/constants.ts';
 import { ErrorCode, KafkaError } from '../../../../protocol/errors.ts';
 import { metadataRequest, metadataResponse } from '../../../../protocol/schema/03-metadata.ts';
 import { describeConfigsRequest, describeConfigsResponse } from '../../../../protocol/schema/32-describe-configs.ts';
@@ -10,7 +11,6 @@ import { RegistryError } from '../errors.ts';
 
 const METADATA = [metadataRequest, metadataResponse] as const;
 const DESCRIBE_CONFIGS = [describeConfigsRequest, describeConfigsResponse] as const;
-const TOPIC_RESOURCE = 2;
 /** In a topic's authorized operations. */
 const MAY_READ = 1 << 3;
 const MAX_REPLICAS = 3;
@@ -60,7 +60,9 @@ export async function untilKnownEverywhere(cluster: Cluster, name: string): Prom
  * not see the topic's configs.
  */
 export async function checkCompacted(cluster: Cluster, name: string): Promise<boolean> {
-  const resources = [{ resourceType: TOPIC_RESOURCE, resourceName: name, configurationKeys: ['cleanup.policy'] }];
+  const resources = [
+    { resourceType: ConfigResourceType.TOPIC, resourceName: name, configurationKeys: ['cleanup.policy'] },
+  ];
   const { results } = await (await cluster.any()).send(DESCRIBE_CONFIGS, { resources });
   const policy = results[0]?.configs[0]?.value;
   if (policy === undefined || policy === 'compact') return policy === 'compact';

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { batches, records } from '../../../../protocol/records/batch.ts';
-import type { TopicPartition } from '../../../../src/broker/coordinator/runtime/partition-writer.ts';
+import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
 import type { SharePartitionKey } from '../../../../src/broker/coordinator/share/persister.ts';
 import { ShareCoordinator } from '../../../../src/broker/coordinator/share/share-coordinator.ts';
 import { Scheduler } from '../../../../src/common/async/scheduler.ts';

@@ -1,7 +1,7 @@
 import { BatchView, batches } from '../../../../protocol/records/batch.ts';
+import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
 import type {
   PartitionWriter,
-  TopicPartition,
   TransactionalProducer,
 } from '../../../../src/broker/coordinator/runtime/partition-writer.ts';
 

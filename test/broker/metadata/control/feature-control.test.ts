@@ -1,7 +1,8 @@
 /** Which nodes can refuse an upgrade. Situations and sentences are those of Kafka's `FeatureControlManager`. */
 import { expect, it } from 'vitest';
+import { UpgradeType } from '../../../../protocol/constants.ts';
 import { RecordWriter } from '../../../../src/broker/metadata/control/decision.ts';
-import { UpgradeType, updateFeatures } from '../../../../src/broker/metadata/control/feature-control.ts';
+import { updateFeatures } from '../../../../src/broker/metadata/control/feature-control.ts';
 import { METADATA_VERSION, supportedFeatures } from '../../../../src/broker/metadata/features.ts';
 import { TestCluster, uuid } from './test-cluster.ts';
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { ConfigResourceType } from '../../../../protocol/constants.ts';
 import { followingChanges } from '../../../../src/broker/metadata/control/growing-topics.ts';
-import { ConfigResource } from '../../../../src/broker/metadata/image/image.ts';
 import { TestCluster } from './test-cluster.ts';
 
 const STATE = '__transaction_state';
@@ -27,7 +27,7 @@ class GrowingCluster extends TestCluster {
   }
 
   minIsr(topic: string): string | undefined {
-    return this.state.configs(ConfigResource.TOPIC, topic).get('min.insync.replicas');
+    return this.state.configs(ConfigResourceType.TOPIC, topic).get('min.insync.replicas');
   }
 
   /** Every replica is in sync. */

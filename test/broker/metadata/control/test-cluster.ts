@@ -1,4 +1,5 @@
 /** The metadata of a cluster whose controller decides without a log: each decision takes effect at once. */
+import { AlterConfigOp, ConfigResourceType } from '../../../../protocol/constants.ts';
 import { alterPartitions } from '../../../../src/broker/metadata/control/alter-partition.ts';
 import { fenceBroker, registerBroker } from '../../../../src/broker/metadata/control/broker-control.ts';
 import { type BrokerSituation, brokerHeartbeat } from '../../../../src/broker/metadata/control/broker-heartbeat.ts';
@@ -7,14 +8,12 @@ import { electLeaders } from '../../../../src/broker/metadata/control/leader-ele
 import { alterReassignments } from '../../../../src/broker/metadata/control/reassignment-control.ts';
 import { createTopics } from '../../../../src/broker/metadata/control/topic-control.ts';
 import type { ControllerConfig } from '../../../../src/broker/metadata/controller-config.ts';
-import {
-  AlterConfigOp,
-  type BrokerHeartbeatRequest,
-  type BrokerRegistrationRequest,
+import type {
+  BrokerHeartbeatRequest,
+  BrokerRegistrationRequest,
 } from '../../../../src/broker/metadata/controller-requests.ts';
 import { supportedFeatures } from '../../../../src/broker/metadata/features.ts';
 import {
-  ConfigResource,
   emptyImage,
   type MetadataDelta,
   type MetadataImage,
@@ -161,7 +160,7 @@ export class TestCluster {
 
   /** '' is the cluster's default for brokers. */
   alterConfig(name: string, key: string, value: string): void {
-    const resourceType = name === '' || /^\d+$/.test(name) ? ConfigResource.BROKER : ConfigResource.TOPIC;
+    const resourceType = name === '' || /^\d+$/.test(name) ? ConfigResourceType.BROKER : ConfigResourceType.TOPIC;
     const configs = [{ name: key, configOperation: AlterConfigOp.SET, value }];
     const [altered] = this.apply(
       incrementalAlterConfigs(this.state, this.config, [{ resourceType, resourceName: name, configs }], false),

@@ -1,16 +1,14 @@
 /** ConsumerGroupHeartbeat: members join and leave, report their partitions, and learn their assignment. */
+import {
+  JOIN_GROUP_MEMBER_EPOCH,
+  LEAVE_GROUP_MEMBER_EPOCH,
+  LEAVE_GROUP_STATIC_MEMBER_EPOCH,
+} from '../../../../../protocol/constants.ts';
 import type { KafkaError } from '../../../../../protocol/errors.ts';
 import { randomUuid } from '../../../../common/platform/random.ts';
 import type { GroupRecord } from '../group-records.ts';
 import type { GroupState, GroupWrite } from '../group-state.ts';
-import {
-  AWAY_EPOCH,
-  areSamePartitions,
-  type CurrentAssignment,
-  isReconciled,
-  JOINING_EPOCH,
-  LEAVING_EPOCH,
-} from '../modern/current-assignment.ts';
+import { areSamePartitions, type CurrentAssignment, isReconciled } from '../modern/current-assignment.ts';
 import { checkBudget, checkSize, senderOf } from '../modern/members.ts';
 import type { ModernRecord } from '../modern/modern-records.ts';
 import { ConsumerGroup } from './consumer-group.ts';
@@ -32,7 +30,8 @@ export function consumerHeartbeat(
   patternError: KafkaError | null,
 ): GroupWrite<HeartbeatResult> {
   checkHeartbeat(request, client, state.config.consumerAssignors);
-  const isLeaving = request.memberEpoch === LEAVING_EPOCH || request.memberEpoch === AWAY_EPOCH;
+  const isLeaving =
+    request.memberEpoch === LEAVE_GROUP_MEMBER_EPOCH || request.memberEpoch === LEAVE_GROUP_STATIC_MEMBER_EPOCH;
   if (isLeaving) return leaveGroup(state, request);
   const memberId = request.memberId === '' ? randomUuid(state.random) : request.memberId;
   return continueMembership(state, { ...request, memberId }, client, patternError);
@@ -62,7 +61,7 @@ function continueMembership(
   const isFull = request.rebalanceTimeoutMs !== -1 && hasSubscription && reported !== null;
   const isAcknowledged = group.acknowledge(memberId, reported, current);
   const hasChanged = !areSamePartitions(before.current.assigned, current.assigned);
-  const isAssignmentSent = memberEpoch === JOINING_EPOCH || isFull || hasChanged || !isAcknowledged;
+  const isAssignmentSent = memberEpoch === JOIN_GROUP_MEMBER_EPOCH || isFull || hasChanged || !isAcknowledged;
   const longestMs = state.config.groupNumber(groupId, 'consumer.heartbeat.interval.ms');
   return {
     records: [...ofType, ...records],
@@ -82,7 +81,7 @@ function groupFor(
 ): { readonly group: ConsumerGroup; readonly records: readonly GroupRecord[] } {
   const group = state.group(groupId);
   if (group instanceof ConsumerGroup) return { group, records: [] };
-  const isJoining = memberEpoch === JOINING_EPOCH;
+  const isJoining = memberEpoch === JOIN_GROUP_MEMBER_EPOCH;
   if (!isJoining || (group !== undefined && group.type !== 'classic')) throw state.notFound(groupId, 'consumer');
   if (group?.isEmpty() === false) return upgraded(state, groupId);
   return { group: new ConsumerGroup(groupId, state.registry), records: group?.tombstones() ?? [] };

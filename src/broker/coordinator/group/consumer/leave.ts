@@ -1,7 +1,7 @@
 /** Removes members from a consumer group, at their request or because their time is over. */
+import { LEAVE_GROUP_STATIC_MEMBER_EPOCH } from '../../../../../protocol/constants.ts';
 import { type ErrorName, toKafkaError } from '../../../../../protocol/errors.ts';
 import type { GroupState, GroupWrite } from '../group-state.ts';
-import { AWAY_EPOCH } from '../modern/current-assignment.ts';
 import { awayRecord, knownMember, staticMember } from '../modern/members.ts';
 import type { ModernRecord } from '../modern/modern-records.ts';
 import type { Leaver } from '../requests.ts';
@@ -17,7 +17,10 @@ export function leaveGroup(state: GroupState, request: Heartbeat): GroupWrite<He
   const group = state.consumerGroup(groupId);
   if (group === undefined) throw state.notFound(groupId, 'consumer');
   const member = knownMember(group, request);
-  const records = memberEpoch === AWAY_EPOCH ? [awayRecord(group, member)] : removeMembers(state, group, [member]);
+  const records =
+    memberEpoch === LEAVE_GROUP_STATIC_MEMBER_EPOCH
+      ? [awayRecord(group, member)]
+      : removeMembers(state, group, [member]);
   return { records, response: { memberId, memberEpoch, heartbeatIntervalMs: 0, assignment: null } };
 }
 

@@ -1,10 +1,15 @@
 /** ConsumerGroupHeartbeat: the request with its client, and the checks that need no group. */
 
+import {
+  JOIN_GROUP_MEMBER_EPOCH,
+  LEAVE_GROUP_MEMBER_EPOCH,
+  LEAVE_GROUP_STATIC_MEMBER_EPOCH,
+} from '../../../../../protocol/constants.ts';
 import { KafkaError } from '../../../../../protocol/errors.ts';
 import type { consumerGroupHeartbeatRequest } from '../../../../../protocol/schema/68-consumer-group-heartbeat.ts';
 import type { Decoded } from '../../../../../protocol/schema/table.ts';
 import type { PatternMatcher } from '../../../../common/patterns/pattern-matcher.ts';
-import { AWAY_EPOCH, JOINING_EPOCH, LEAVING_EPOCH, type ReportedPartitions } from '../modern/current-assignment.ts';
+import type { ReportedPartitions } from '../modern/current-assignment.ts';
 import { checkNotEmpty, invalidRequest } from '../modern/members.ts';
 
 export type Heartbeat = Decoded<typeof consumerGroupHeartbeatRequest>;
@@ -35,14 +40,16 @@ export function checkHeartbeat(
   assignors: readonly string[],
 ): void {
   const { groupId, memberId, memberEpoch, instanceId, rackId, serverAssignor } = request;
-  const needsMemberId = createsMemberId || memberEpoch > JOINING_EPOCH || memberEpoch === LEAVING_EPOCH;
+  const needsMemberId =
+    createsMemberId || memberEpoch > JOIN_GROUP_MEMBER_EPOCH || memberEpoch === LEAVE_GROUP_MEMBER_EPOCH;
   if (needsMemberId) checkNotEmpty('MemberId', memberId);
   checkNotEmpty('GroupId', groupId);
   checkNotEmpty('InstanceId', instanceId);
   checkNotEmpty('RackId', rackId);
-  if (memberEpoch === JOINING_EPOCH) checkJoining(request);
-  else if (memberEpoch === AWAY_EPOCH && instanceId === null) throw invalidRequest("InstanceId can't be null.");
-  else if (memberEpoch < AWAY_EPOCH) throw invalidRequest('MemberEpoch is invalid.');
+  if (memberEpoch === JOIN_GROUP_MEMBER_EPOCH) checkJoining(request);
+  else if (memberEpoch === LEAVE_GROUP_STATIC_MEMBER_EPOCH && instanceId === null)
+    throw invalidRequest("InstanceId can't be null.");
+  else if (memberEpoch < LEAVE_GROUP_STATIC_MEMBER_EPOCH) throw invalidRequest('MemberEpoch is invalid.');
   if (serverAssignor === null || assignors.includes(serverAssignor)) return;
   const message = `ServerAssignor ${serverAssignor} is not supported. Supported assignors: ${assignors.join(', ')}.`;
   throw new KafkaError('UNSUPPORTED_ASSIGNOR', message);

@@ -5,13 +5,6 @@
 import { KafkaError } from '../../../../../protocol/errors.ts';
 import type { Assignment } from '../assignors/assignor.ts';
 
-/** The epoch of a member that joins. */
-export const JOINING_EPOCH = 0;
-/** The epoch of a member that leaves. */
-export const LEAVING_EPOCH = -1;
-/** The epoch of a static member that is away and will come back. */
-export const AWAY_EPOCH = -2;
-
 /** Partitions with the epochs in which the member got them, by topic id. */
 export type OwnedPartitions = ReadonlyMap<string, ReadonlyMap<number, number>>;
 

@@ -1,10 +1,11 @@
 /** Finds or creates the member that sends a heartbeat, and checks its epoch. Kafka's rules for dynamic and static members. */
 
+import { JOIN_GROUP_MEMBER_EPOCH, LEAVE_GROUP_STATIC_MEMBER_EPOCH } from '../../../../../protocol/constants.ts';
 import { KafkaError } from '../../../../../protocol/errors.ts';
 import { heapBytes } from '../../../../common/collections/heap-bytes.ts';
 import { TIMER_BYTES } from '../../runtime/shard-timers.ts';
 import type { StateLedger } from '../../runtime/state-budget.ts';
-import { AWAY_EPOCH, JOINING_EPOCH, type OwnedPartitions, type ReportedPartitions } from './current-assignment.ts';
+import type { OwnedPartitions, ReportedPartitions } from './current-assignment.ts';
 import type { ModernGroup } from './modern-group.ts';
 import type { ModernRecord } from './modern-records.ts';
 import type { ModernMember } from './roster.ts';
@@ -33,7 +34,7 @@ export function senderOf<M extends ModernMember>(
   records: ModernRecord[],
 ): Sender<M> {
   const { memberId, memberEpoch, instanceId } = identity;
-  if (memberEpoch !== JOINING_EPOCH) {
+  if (memberEpoch !== JOIN_GROUP_MEMBER_EPOCH) {
     const member = knownMember(group, identity);
     checkEpoch(group, member, memberEpoch, reported);
     return { member, replaced: null };
@@ -43,7 +44,7 @@ export function senderOf<M extends ModernMember>(
   if (existing === undefined || existing.memberId === memberId) {
     return { member: group.members.get(memberId) ?? group.newMember(memberId), replaced: null };
   }
-  if (!group.usesClassicProtocol(existing) && existing.current.epoch !== AWAY_EPOCH) {
+  if (!group.usesClassicProtocol(existing) && existing.current.epoch !== LEAVE_GROUP_STATIC_MEMBER_EPOCH) {
     const message = `Static member ${memberId} with instance id ${instanceId} cannot join the group because the instance id is owned by ${existing.memberId} member.`;
     throw new KafkaError('UNRELEASED_INSTANCE_ID', message);
   }
@@ -82,7 +83,7 @@ export function awayRecord<M extends ModernMember>(group: ModernGroup<M>, { memb
     id,
     new Map(Array.from(epochs.keys(), (partition) => [partition, 0])),
   ]);
-  const away = { ...current, epoch: AWAY_EPOCH, assigned: new Map(assigned), revoking: new Map() };
+  const away = { ...current, epoch: LEAVE_GROUP_STATIC_MEMBER_EPOCH, assigned: new Map(assigned), revoking: new Map() };
   return group.records.currentRecord(group.groupId, memberId, away);
 }
 

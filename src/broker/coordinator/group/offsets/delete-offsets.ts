@@ -1,6 +1,7 @@
 /** Deletes offsets at an administrator's request, and the offsets of deleted topics. */
 
 import { type ErrorName, KafkaError } from '../../../../../protocol/errors.ts';
+import type { TopicPartition } from '../../../../../protocol/topic-partition.ts';
 import { ZERO_UUID } from '../../../../../protocol/wire/uuid-text.ts';
 import type { Change, TopicImage } from '../../../metadata/image/image.ts';
 import { type GroupRecord, offsetTombstone } from '../group-records.ts';
@@ -13,7 +14,7 @@ import type { GroupState, GroupWrite } from '../group-state.ts';
 export function deleteOffsets(
   state: GroupState,
   groupId: string,
-  partitions: readonly { readonly topic: string; readonly partition: number }[],
+  partitions: readonly TopicPartition[],
 ): GroupWrite<ErrorName[]> {
   const group = state.group(groupId);
   if (group === undefined) throw new KafkaError('GROUP_ID_NOT_FOUND', `there is no group ${groupId}`);

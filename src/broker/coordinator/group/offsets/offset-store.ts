@@ -2,6 +2,7 @@
  * The committed offsets of all groups in a partition. Offsets committed in a transaction are pending under the
  * producer's id until the transaction's marker is replayed.
  */
+import { NO_PRODUCER_ID } from '../../../../../protocol/records/record.ts';
 import { type Offset, type SnapshotRegistry, TimelineMap } from '../../runtime/timeline.ts';
 import type { OffsetCommitRecord } from '../group-records.ts';
 
@@ -68,8 +69,6 @@ class OffsetTree {
     if (topics.isEmpty()) this.#groups.delete(groupId);
   }
 }
-
-const NO_PRODUCER = -1;
 
 export class OffsetStore {
   readonly #registry: SnapshotRegistry;
@@ -172,7 +171,7 @@ export class OffsetStore {
   }
 
   #treeOf(producerId: number): OffsetTree {
-    if (producerId === NO_PRODUCER) return this.#committed;
+    if (producerId === NO_PRODUCER_ID) return this.#committed;
     let tree = this.#pending.get(producerId);
     if (tree === undefined) {
       tree = new OffsetTree(this.#registry);

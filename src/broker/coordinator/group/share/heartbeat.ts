@@ -1,15 +1,11 @@
 /** ShareGroupHeartbeat: members join and leave, and learn their partitions. Order and rules are those of Kafka. */
 import { isDeepStrictEqual } from 'node:util';
+import { JOIN_GROUP_MEMBER_EPOCH, LEAVE_GROUP_MEMBER_EPOCH } from '../../../../../protocol/constants.ts';
 import type { shareGroupHeartbeatRequest } from '../../../../../protocol/schema/76-share-group-heartbeat.ts';
 import type { Decoded } from '../../../../../protocol/schema/table.ts';
 import type { HeartbeatClient, HeartbeatResult } from '../consumer/request.ts';
 import type { GroupState, GroupWrite } from '../group-state.ts';
-import {
-  areSamePartitions,
-  type CurrentAssignment,
-  JOINING_EPOCH,
-  LEAVING_EPOCH,
-} from '../modern/current-assignment.ts';
+import { areSamePartitions, type CurrentAssignment } from '../modern/current-assignment.ts';
 import { checkBudget, checkNotEmpty, checkSize, invalidRequest, senderOf } from '../modern/members.ts';
 import type { ModernRecord } from '../modern/modern-records.ts';
 import { Sessions } from '../modern/sessions.ts';
@@ -54,8 +50,8 @@ export function checkShareHeartbeat({
   checkNotEmpty('MemberId', memberId);
   checkNotEmpty('GroupId', groupId);
   checkNotEmpty('RackId', rackId);
-  if (memberEpoch < LEAVING_EPOCH) throw invalidRequest('MemberEpoch is invalid.');
-  if (memberEpoch === JOINING_EPOCH && !subscribedTopicNames?.length) {
+  if (memberEpoch < LEAVE_GROUP_MEMBER_EPOCH) throw invalidRequest('MemberEpoch is invalid.');
+  if (memberEpoch === JOIN_GROUP_MEMBER_EPOCH && !subscribedTopicNames?.length) {
     throw invalidRequest('SubscribedTopicNames must be set in first request.');
   }
 }
@@ -68,8 +64,10 @@ export function shareHeartbeat(
 ): GroupWrite<HeartbeatOutcome> {
   const { groupId, memberId, memberEpoch } = request;
   const group =
-    memberEpoch === JOINING_EPOCH ? existingOrNewShareGroup(state, groupId) : existingShareGroup(state, groupId);
-  if (memberEpoch === LEAVING_EPOCH) {
+    memberEpoch === JOIN_GROUP_MEMBER_EPOCH
+      ? existingOrNewShareGroup(state, groupId)
+      : existingShareGroup(state, groupId);
+  if (memberEpoch === LEAVE_GROUP_MEMBER_EPOCH) {
     const response = { memberId, memberEpoch, heartbeatIntervalMs: 0, assignment: null };
     return {
       records: removeMembers(state, group, [group.member(memberId)]),

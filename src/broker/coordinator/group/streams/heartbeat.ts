@@ -1,18 +1,16 @@
 /** StreamsGroupHeartbeat: members join and leave, report their tasks, and learn their assignment and the state of the group. */
 
 import { isDeepStrictEqual } from 'node:util';
+import {
+  JOIN_GROUP_MEMBER_EPOCH,
+  LEAVE_GROUP_MEMBER_EPOCH,
+  LEAVE_GROUP_STATIC_MEMBER_EPOCH,
+} from '../../../../../protocol/constants.ts';
 import { KafkaError } from '../../../../../protocol/errors.ts';
 import { heapBytes } from '../../../../common/collections/heap-bytes.ts';
 import type { GroupRecord } from '../group-records.ts';
 import type { GroupState, GroupWrite } from '../group-state.ts';
-import {
-  AWAY_EPOCH,
-  areSamePartitions,
-  type CurrentAssignment,
-  JOINING_EPOCH,
-  LEAVING_EPOCH,
-  MemberState,
-} from '../modern/current-assignment.ts';
+import { areSamePartitions, type CurrentAssignment, MemberState } from '../modern/current-assignment.ts';
 import type { MemberPhase } from '../modern/heartbeat-pace.ts';
 import { checkBudget, checkSize, senderOf } from '../modern/members.ts';
 import type { ModernRecord } from '../modern/modern-records.ts';
@@ -46,7 +44,8 @@ export function streamsHeartbeat(
 ): GroupWrite<StreamsOutcome> {
   checkHeartbeat(request);
   const { groupId, memberId, memberEpoch } = request;
-  if (memberEpoch === LEAVING_EPOCH || memberEpoch === AWAY_EPOCH) return leaveGroup(state, request);
+  if (memberEpoch === LEAVE_GROUP_MEMBER_EPOCH || memberEpoch === LEAVE_GROUP_STATIC_MEMBER_EPOCH)
+    return leaveGroup(state, request);
   const { group, records: ofType } = groupFor(state, request);
   const records: ModernRecord[] = [];
   const turn = turnOf(state, group, request, client, records);
@@ -97,7 +96,7 @@ function groupFor(
   const group = state.group(groupId);
   if (group instanceof StreamsGroup) return { group, records: [] };
   const isFree = group === undefined || (group.type === 'classic' && group.isEmpty());
-  if (isFree && memberEpoch === JOINING_EPOCH) {
+  if (isFree && memberEpoch === JOIN_GROUP_MEMBER_EPOCH) {
     return { group: new StreamsGroup(groupId, state.registry), records: group?.tombstones() ?? [] };
   }
   if (group !== undefined) throw state.notFound(groupId, 'streams');

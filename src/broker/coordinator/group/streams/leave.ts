@@ -1,6 +1,6 @@
 /** Removes members from a streams group, at their request or because their time is over. */
+import { LEAVE_GROUP_STATIC_MEMBER_EPOCH } from '../../../../../protocol/constants.ts';
 import type { GroupState, GroupWrite } from '../group-state.ts';
-import { AWAY_EPOCH } from '../modern/current-assignment.ts';
 import { awayRecord, knownMember } from '../modern/members.ts';
 import type { ModernRecord } from '../modern/modern-records.ts';
 import { Sessions } from '../modern/sessions.ts';
@@ -23,7 +23,8 @@ export function leaveGroup(state: GroupState, request: StreamsHeartbeat): GroupW
   if (request.shutdownApplication) group.shutdownRequestedBy ??= memberId;
   const response = { memberId, memberEpoch, heartbeatIntervalMs: 0, status: [] };
   return {
-    records: memberEpoch === AWAY_EPOCH ? [awayRecord(group, member)] : removeMembers(group, [member]),
+    records:
+      memberEpoch === LEAVE_GROUP_STATIC_MEMBER_EPOCH ? [awayRecord(group, member)] : removeMembers(group, [member]),
     response: { response, missingTopics: [], longestIntervalMs: 0 },
   };
 }

@@ -3,8 +3,9 @@
  * member's next step towards it. Order and rules are those of Kafka's `GroupMetadataManager.streamsGroupHeartbeat`.
  */
 import { isDeepStrictEqual } from 'node:util';
+import { JOIN_GROUP_MEMBER_EPOCH } from '../../../../../protocol/constants.ts';
 import type { GroupState } from '../group-state.ts';
-import { isReconciled, JOINING_EPOCH, type ReportedPartitions } from '../modern/current-assignment.ts';
+import { isReconciled, type ReportedPartitions } from '../modern/current-assignment.ts';
 import { invalidRequest, type Sender } from '../modern/members.ts';
 import type { ModernRecord } from '../modern/modern-records.ts';
 import { streamsSessions } from './leave.ts';
@@ -35,7 +36,7 @@ export function updatedDetails(old: MemberDetails, request: StreamsHeartbeat, cl
   const clientTags = request.clientTags?.map(withoutTags).sort((a, b) => (a.key < b.key ? -1 : 1)) ?? old.clientTags;
   const twice = clientTags.find(({ key }, i) => key === clientTags[i + 1]?.key);
   if (twice !== undefined) throw invalidRequest(`ClientTags contain the key ${twice.key} twice.`);
-  const endpoint = request.userEndpoint ?? (request.memberEpoch === JOINING_EPOCH ? null : old.userEndpoint);
+  const endpoint = request.userEndpoint ?? (request.memberEpoch === JOIN_GROUP_MEMBER_EPOCH ? null : old.userEndpoint);
   const updated: MemberDetails = {
     instanceId: request.instanceId ?? old.instanceId,
     rackId: request.rackId ?? old.rackId,

@@ -1,10 +1,10 @@
 /** StreamsGroupHeartbeat: the request with its client, and the checks of its fields. */
+import { JOIN_GROUP_MEMBER_EPOCH, LEAVE_GROUP_STATIC_MEMBER_EPOCH } from '../../../../../protocol/constants.ts';
 import type {
   streamsGroupHeartbeatRequest,
   streamsGroupHeartbeatResponse,
 } from '../../../../../protocol/schema/88-streams-group-heartbeat.ts';
 import type { Decoded, Encodable } from '../../../../../protocol/schema/table.ts';
-import { AWAY_EPOCH, JOINING_EPOCH } from '../modern/current-assignment.ts';
 import { checkNotEmpty, invalidRequest } from '../modern/members.ts';
 import { type ConfiguredTopology, MAX_TASKS } from './configured-topology.ts';
 import type { Status } from './status.ts';
@@ -47,15 +47,16 @@ export function checkHeartbeat(request: StreamsHeartbeat): void {
   checkNotEmpty('GroupId', groupId);
   checkNotEmpty('InstanceId', instanceId);
   checkNotEmpty('RackId', rackId);
-  if (memberEpoch === JOINING_EPOCH) checkJoining(request);
-  else if (memberEpoch === AWAY_EPOCH && instanceId === null) throw invalidRequest("InstanceId can't be null.");
-  else if (memberEpoch < AWAY_EPOCH) {
+  if (memberEpoch === JOIN_GROUP_MEMBER_EPOCH) checkJoining(request);
+  else if (memberEpoch === LEAVE_GROUP_STATIC_MEMBER_EPOCH && instanceId === null)
+    throw invalidRequest("InstanceId can't be null.");
+  else if (memberEpoch < LEAVE_GROUP_STATIC_MEMBER_EPOCH) {
     throw invalidRequest(`MemberEpoch is ${memberEpoch}, but must be greater than or equal to -2.`);
   }
   if (ROLES.some((role) => (request[role] === null) !== (request.activeTasks === null))) {
     throw invalidRequest('If one task-type is non-null, all must be non-null.');
   }
-  if (memberEpoch !== JOINING_EPOCH && topology !== null) {
+  if (memberEpoch !== JOIN_GROUP_MEMBER_EPOCH && topology !== null) {
     throw invalidRequest('Topology can only be provided when (re-)joining.');
   }
 }

@@ -1,17 +1,12 @@
+import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../../../../protocol/constants.ts';
 import { KafkaError } from '../../../../../protocol/errors.ts';
+import { partitionName, type TopicPartition } from '../../../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../../../client/cluster.ts';
 import { commitOffsets, committedOffsets } from '../../../../client/groups/committed-offsets.ts';
 import { GroupConsumer } from '../../../../client/groups/group-consumer.ts';
 import type { WantedTopics } from '../../../../client/groups/subscription.ts';
 import type { ConsumedMessage } from '../../../../client/messages.ts';
-import {
-  EARLIEST,
-  existing,
-  LATEST,
-  listOffsets,
-  partitionName,
-  type TopicPartition,
-} from '../../../../client/offsets.ts';
+import { existing, listOffsets } from '../../../../client/offsets.ts';
 import { PartitionReader, type ReadBatch } from '../../../../client/partition-reader.ts';
 import { Mutex } from '../../../../common/async/mutex.ts';
 import { RestError } from '../rest-error.ts';
@@ -156,7 +151,7 @@ export class ConsumerInstance {
 
   seekTo(place: 'beginning' | 'end', partitions: readonly TopicPartition[]): Promise<void> {
     return this.#mutex.run(async () => {
-      const timestamp = place === 'beginning' ? EARLIEST : LATEST;
+      const timestamp = place === 'beginning' ? EARLIEST_TIMESTAMP : LATEST_TIMESTAMP;
       const there = await existing(this.#cluster, partitions);
       const offsets = await listOffsets(this.#cluster, there, timestamp, 'read_committed');
       this.#seek(partitions.map((each) => ({ ...each, offset: offsets.get(partitionName(each)) ?? 0 })));

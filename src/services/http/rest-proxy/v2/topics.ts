@@ -1,10 +1,10 @@
 /** Topics, partitions, brokers and producing in the REST Proxy, v2. */
 import type { FastifyInstance } from 'fastify';
+import { ConfigResourceType, EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../../../../protocol/constants.ts';
 import { isRetriable } from '../../../../../protocol/errors.ts';
 import type { TopicMetadata } from '../../../../client/cluster.ts';
-import { ConfigResourceType, describeConfigs } from '../../../../client/configs.ts';
+import { describeConfigs } from '../../../../client/configs.ts';
 import type { LocalClient } from '../../../../client/local/local-client.ts';
-import { EARLIEST, LATEST } from '../../../../client/offsets.ts';
 import type { HttpContext } from '../../context.ts';
 import { toMessages } from '../../messages.ts';
 import { partition } from '../../open-api/schemas.ts';
@@ -66,7 +66,7 @@ export function topicRoutes(app: FastifyInstance, context: HttpContext): void {
     const { name: topic } = request.params;
     const { partitionIndex } = await partitionOf(client, request.params);
     const [beginning, end] = await Promise.all(
-      [EARLIEST, LATEST].map((timestamp) => client.listOffsets(topic, [partitionIndex], timestamp)),
+      [EARLIEST_TIMESTAMP, LATEST_TIMESTAMP].map((timestamp) => client.listOffsets(topic, [partitionIndex], timestamp)),
     );
     return { beginning_offset: beginning!.get(partitionIndex), end_offset: end!.get(partitionIndex) };
   });

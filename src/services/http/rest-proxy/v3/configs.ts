@@ -1,12 +1,7 @@
 /** Configurations of topics and brokers. */
 import type { FastifyInstance, FastifyRequest } from 'fastify';
-import {
-  alterConfigs,
-  type ConfigChange,
-  ConfigOperation,
-  ConfigResourceType,
-  describeConfigs,
-} from '../../../../client/configs.ts';
+import { AlterConfigOp, ConfigResourceType, ConfigSource } from '../../../../../protocol/constants.ts';
+import { alterConfigs, type ConfigChange, describeConfigs } from '../../../../client/configs.ts';
 import type { HttpContext } from '../../context.ts';
 import type { FromSchema } from '../../open-api/from-schema.ts';
 import { objectOf } from '../../open-api/schemas.ts';
@@ -25,7 +20,6 @@ const SOURCES = [
   'DEFAULT_CONFIG',
   'DYNAMIC_BROKER_LOGGER_CONFIG',
 ];
-const DEFAULT_CONFIG = 5;
 
 /** A new value, or one of several changes. */
 const change = {
@@ -89,7 +83,7 @@ export function configRoutes(app: FastifyInstance, context: HttpContext): void {
           ...owner.fields(params),
           name: config.name,
           value: config.isSensitive ? null : config.value,
-          is_default: config.configSource === DEFAULT_CONFIG,
+          is_default: config.configSource === ConfigSource.DEFAULT_CONFIG,
           is_read_only: config.readOnly,
           is_sensitive: config.isSensitive,
           source: SOURCES[config.configSource] ?? 'UNKNOWN',
@@ -132,7 +126,7 @@ function resourceOf({ resourceType: type, resourceName }: Owner, params: Params)
 }
 
 function changeOf({ name, value, operation }: FromSchema<typeof changes>['data'][number]): ConfigChange {
-  if (operation === 'DELETE') return { name, value: null, configOperation: ConfigOperation.DELETE };
+  if (operation === 'DELETE') return { name, value: null, configOperation: AlterConfigOp.DELETE };
   if (value === null || value === undefined) throw badRequest(`${name} must have a value`);
-  return { name, value: String(value), configOperation: ConfigOperation.SET };
+  return { name, value: String(value), configOperation: AlterConfigOp.SET };
 }

@@ -2,9 +2,9 @@
 
 import type { FastifyInstance } from 'fastify';
 import { KafkaError } from '../../../../../protocol/errors.ts';
+import type { TopicPartition } from '../../../../../protocol/topic-partition.ts';
 import type { Member } from '../../../../client/groups/descriptions.ts';
 import { findGroup, type Group, type Lag, lagsOf, listGroups } from '../../../../client/groups/groups.ts';
-import type { TopicPartition } from '../../../../client/offsets.ts';
 import type { HttpContext } from '../../context.ts';
 import { RestError } from '../rest-error.ts';
 import type { Resource } from './resource.ts';

@@ -1,7 +1,8 @@
 /** The configs of topics and brokers. */
 import type { FastifyInstance, FastifyRequest } from 'fastify';
+import { AlterConfigOp, ConfigResourceType } from '../../../../../protocol/constants.ts';
 import { KafkaError } from '../../../../../protocol/errors.ts';
-import { alterConfigs, ConfigOperation, ConfigResourceType, describeConfigs } from '../../../../client/configs.ts';
+import { alterConfigs, describeConfigs } from '../../../../client/configs.ts';
 import { didYouMean } from '../../../../common/collections/closest-name.ts';
 import { listenerBaseName } from '../../../../common/config/broker-synonyms.ts';
 import { brokerKeyNames, findBrokerKey, findThrottleKey } from '../../../../common/config/settings.ts';
@@ -67,7 +68,7 @@ export function configRoutes(app: FastifyInstance, context: HttpContext): void {
         const changes = Object.entries(configs).map(([name, value]) => ({
           name,
           value: value === null ? null : withoutUnit(String(value), unitOf(name)),
-          configOperation: value === null ? ConfigOperation.DELETE : ConfigOperation.SET,
+          configOperation: value === null ? AlterConfigOp.DELETE : AlterConfigOp.SET,
         }));
         const before = new Map((await read(request)).map((config) => [config.name, config]));
         for (const { name } of changes) if (!before.has(name)) refuseUnknown(name, level);
