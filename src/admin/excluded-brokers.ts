@@ -1,9 +1,11 @@
 /** The brokers that balancing leaves alone. `samsa cluster remove` lists its broker there, so that nobody fills it again. */
 
+import { REPORT_KEYS } from '../../protocol/broker-reports.ts';
 import { AlterConfigOp, ConfigResourceType } from '../../protocol/constants.ts';
 import type { Cluster } from '../client/cluster.ts';
-import { alterConfigs, describeConfigs } from '../client/configs.ts';
-import { AUTO_BALANCE_REPORT, EXCLUDED_BROKERS } from '../common/config/balance-keys.ts';
+import { alterConfigs } from '../client/configs.ts';
+import { describeBroker } from '../client/reports.ts';
+import { EXCLUDED_BROKERS } from '../common/config/balance-keys.ts';
 
 export const ALL_BROKERS = { type: ConfigResourceType.BROKER, name: '' };
 
@@ -15,7 +17,7 @@ export async function excludedBrokers(cluster: Cluster): Promise<number[]> {
 /** Does nothing on Apache Kafka. */
 export function setExcluded(cluster: Cluster, id: number, isExcluded: boolean): Promise<void> {
   return cluster.retrying(async () => {
-    if ((await valueOnAnyBroker(cluster, AUTO_BALANCE_REPORT)) === undefined) return;
+    if ((await valueOnAnyBroker(cluster, REPORT_KEYS.autoBalance)) === undefined) return;
     const before = await excludedBrokers(cluster);
     if (before.includes(id) === isExcluded) return;
     const removal = before.length === 1 ? AlterConfigOp.DELETE : AlterConfigOp.SUBTRACT;
@@ -28,6 +30,6 @@ export function setExcluded(cluster: Cluster, id: number, isExcluded: boolean): 
 export async function valueOnAnyBroker(cluster: Cluster, key: string): Promise<string | null | undefined> {
   const [first] = (await cluster.metadata([])).brokers;
   if (first === undefined) return undefined;
-  const configs = await describeConfigs(cluster, { ...ALL_BROKERS, name: `${first.nodeId}` }, { keys: [key] });
+  const configs = await describeBroker(cluster, first.nodeId, [key]);
   return configs.find(({ name }) => name === key)?.value;
 }

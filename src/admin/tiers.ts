@@ -1,11 +1,12 @@
 /** What is where in tiered topics, and whether their uploads fail. Apache Kafka tells the offsets, and Samsa also the rest. */
+
+import type { TierFailure } from '../../protocol/broker-reports.ts';
 import { EARLIEST_LOCAL_TIMESTAMP, LATEST_TIERED_TIMESTAMP } from '../../protocol/constants.ts';
 import { partitionName } from '../../protocol/topic-partition.ts';
-import { TIER_REPORT, type TierFailure, type TierReport } from '../broker/config/tier-report.ts';
 import type { Cluster, TopicMetadata } from '../client/cluster.ts';
 import { leadersBytes, sumOf } from '../client/log-dirs.ts';
 import { listOffsetsOnce } from '../client/offsets.ts';
-import { fromBrokers, reported } from '../client/reports.ts';
+import { fromBrokers, readReport } from '../client/reports.ts';
 import { count, type Finding } from './health/finding.ts';
 
 const TIMEOUT_MS = 2000;
@@ -78,11 +79,7 @@ function findingOf(broker: number, { partitions, topics, sinceMs, waitingBytes, 
 /** The report is null for Apache Kafka, and for a broker that does not answer. */
 export function tierReports(cluster: Cluster, brokers: Iterable<number>) {
   return fromBrokers(cluster, { patienceMs: TIMEOUT_MS, brokers }, async (_, id) => {
-    const report = id < 0 ? null : await reported(cluster, id, TIER_REPORT);
-    return isTierReport(report) ? report : null;
+    const report = id < 0 ? null : await readReport(cluster, id, 'tier');
+    return Array.isArray(report?.remoteBytes) ? report : null;
   });
-}
-
-function isTierReport(report: unknown): report is TierReport {
-  return Array.isArray(Object(report).remoteBytes);
 }

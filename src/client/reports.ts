@@ -1,5 +1,6 @@
 /** Reads what brokers of Samsa report about themselves, beyond Kafka's protocol (ADR 0054). */
 
+import { decodeReport, REPORT_KEYS, type ReportName } from '../../protocol/broker-reports.ts';
 import { ConfigResourceType } from '../../protocol/constants.ts';
 import { unlessAborted } from '../common/async/unless-aborted.ts';
 import type { Cluster } from './cluster.ts';
@@ -20,8 +21,11 @@ export async function fromBrokers<T>(
 }
 
 /** A broker's report as JSON; null if it reports nothing. */
-export async function reported(cluster: Cluster, id: number, key: string): Promise<unknown> {
-  const resource = { type: ConfigResourceType.BROKER, name: String(id) };
-  const [report] = await describeConfigs(cluster, resource, { keys: [key] });
-  return JSON.parse(report?.value ?? 'null');
+export async function readReport<Name extends ReportName>(cluster: Cluster, id: number, name: Name) {
+  return decodeReport(name, await describeBroker(cluster, id, [REPORT_KEYS[name]]));
+}
+
+/** Reads configs and reports of one broker in a single request. */
+export function describeBroker(cluster: Cluster, id: number, keys: readonly string[]) {
+  return describeConfigs(cluster, { type: ConfigResourceType.BROKER, name: String(id) }, { keys });
 }

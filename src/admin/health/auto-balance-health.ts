@@ -1,8 +1,9 @@
 /** What automatic balancing does at the moment (`samsa.auto.balance`). */
 
+import { decodeReport, REPORT_KEYS } from '../../../protocol/broker-reports.ts';
 import type { Cluster } from '../../client/cluster.ts';
-import { AUTO_BALANCE, AUTO_BALANCE_REPORT, EXCLUDED_BROKERS } from '../../common/config/balance-keys.ts';
-import { brokerConfigValues } from './broker-config-values.ts';
+import { describeBroker, fromBrokers } from '../../client/reports.ts';
+import { AUTO_BALANCE, EXCLUDED_BROKERS } from '../../common/config/balance-keys.ts';
 import type { Finding } from './finding.ts';
 
 /** Empty if it is off and no broker is excluded, and if the user may not read the brokers' configs. */
@@ -11,11 +12,15 @@ export async function autoBalanceFindings(
   brokerIds: readonly number[],
   patienceMs: number,
 ): Promise<Finding[]> {
-  const keys = [AUTO_BALANCE, AUTO_BALANCE_REPORT, EXCLUDED_BROKERS];
-  const valuesOf = await brokerConfigValues(cluster, brokerIds, keys, patienceMs);
-  const findings = valuesOf(AUTO_BALANCE_REPORT).flatMap((text): Finding[] => [JSON.parse(text) ?? []].flat());
+  const keys = [AUTO_BALANCE, REPORT_KEYS.autoBalance, EXCLUDED_BROKERS];
+  const responses = await fromBrokers(cluster, { patienceMs, brokers: brokerIds }, (_, id) =>
+    describeBroker(cluster, id, keys),
+  );
+  const configs = responses.map(({ report }) => report ?? []);
+  const valuesOf = (key: string) => configs.flat().flatMap(({ name, value }) => (name === key && value ? [value] : []));
+  const findings = configs.flatMap((ofBroker) => decodeReport('autoBalance', ofBroker) ?? []);
   const on = valuesOf(AUTO_BALANCE).filter((value) => value === 'true').length;
-  if (on > 0 && on < valuesOf(AUTO_BALANCE_REPORT).length) {
+  if (on > 0 && on < valuesOf(REPORT_KEYS.autoBalance).length) {
     const advice = `Set ${AUTO_BALANCE} to the same value on all brokers.`;
     findings.push({ status: 'warning', text: 'automatic balancing is on for only some brokers', advice });
   }

@@ -1,6 +1,5 @@
-import { CERTIFICATE_REPORT } from '../../broker/config/certificate-report.ts';
 import type { Cluster } from '../../client/cluster.ts';
-import { brokerConfigValues } from './broker-config-values.ts';
+import { fromBrokers, readReport } from '../../client/reports.ts';
 import type { Finding } from './finding.ts';
 
 /** The brokers' certificates that expire soon or have expired. Empty if the user may not read the brokers' configs. */
@@ -9,6 +8,8 @@ export async function certificateFindings(
   brokerIds: readonly number[],
   timeoutMs: number,
 ): Promise<Finding[]> {
-  const valuesOf = await brokerConfigValues(cluster, brokerIds, [CERTIFICATE_REPORT], timeoutMs);
-  return valuesOf(CERTIFICATE_REPORT).flatMap((text): Finding[] => JSON.parse(text));
+  const reports = await fromBrokers(cluster, { patienceMs: timeoutMs, brokers: brokerIds }, (_, id) =>
+    readReport(cluster, id, 'certificates'),
+  );
+  return reports.flatMap(({ report }) => report ?? []);
 }

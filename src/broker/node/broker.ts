@@ -1,5 +1,6 @@
 /** A running broker. `open-broker.ts` has the startup sequence. */
 
+import type { BrokerReports, ReportName } from '../../../protocol/broker-reports.ts';
 import type { LocalClient } from '../../client/local/local-client.ts';
 import type { Scheduler } from '../../common/async/scheduler.ts';
 import type { Settings } from '../../common/config/settings.ts';
@@ -136,9 +137,9 @@ export class Broker {
     return watchActivity(this.#opened.node.stats, this.replicas);
   }
 
-  /** Lets other brokers read a text with DescribeConfigs, by naming the key. At most 32,767 bytes. */
-  report(key: string, read: () => string): void {
-    this.#opened.parts.view.report(key, read);
+  /** Lets other brokers read a report with DescribeConfigs. */
+  report<Name extends ReportName>(name: Name, read: () => BrokerReports[Name]): void {
+    this.#opened.parts.view.report(name, read);
   }
 
   /** Completes accepted requests, gives up leadership, flushes and closes everything. May be called repeatedly. */

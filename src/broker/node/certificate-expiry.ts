@@ -1,6 +1,6 @@
 /** Reports when the certificates in a node's keystores expire: in the log, as a metric, and to `samsa doctor`. */
 import { X509Certificate } from 'node:crypto';
-import type { Finding } from '../../admin/health/finding.ts';
+import type { Finding } from '../../../protocol/broker-reports.ts';
 import type { Clock, Timer } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 

@@ -3,6 +3,7 @@
  * and change data through `localClient()`, so the same ACLs, quotas and validation apply as for Kafka clients. Add a
  * member here only for what the Kafka protocol cannot provide. Implemented by `create-facade.ts`.
  */
+import type { BrokerReports, ReportName } from '../../../protocol/broker-reports.ts';
 import type { LocalClient } from '../../client/local/local-client.ts';
 import type { Scheduler } from '../../common/async/scheduler.ts';
 import type { Windows } from '../../common/collections/sampled-rate.ts';
@@ -75,7 +76,7 @@ export interface BrokerFacade extends NodeFacade {
   /** Traffic counters and request latencies. Requests are timed from the first call on. */
   watchActivity(): Activity;
   /** Publishes a text of at most 32,767 bytes that other brokers read with DescribeConfigs. */
-  report(key: string, read: () => string): void;
+  report<Name extends ReportName>(name: Name, read: () => BrokerReports[Name]): void;
   /** The feature levels of a Kafka release. Throws if the release is unknown. */
   levelsOfRelease(release: string): Map<string, number>;
 }

@@ -20,7 +20,6 @@ import { DefaultSandbox } from '../../common/platform/workers/default-sandbox.ts
 import { type Executor, InlineExecutor } from '../../common/platform/workers/executor.ts';
 import { InlineSandbox, type Sandbox } from '../../common/platform/workers/sandbox.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
-import { CERTIFICATE_REPORT } from '../config/certificate-report.ts';
 import { rootLogLevel } from '../config/log-level.ts';
 import { authorizerConfig } from '../config/security/authorizer-config.ts';
 import { lockDirectories } from '../log/directories/directory-lock.ts';
@@ -127,7 +126,7 @@ export async function openNode(
   const view = new ConfigView(config, loggers, logger);
   const certificates = new CertificateExpiry(config.nodeId, clock, loggers.named('samsa.network'));
   running.add('checks of certificates', () => certificates.close());
-  view.report(CERTIFICATE_REPORT, () => JSON.stringify(certificates.findings()));
+  view.report('certificates', () => certificates.findings());
   const nodeConnections = new NodeConnections({
     config,
     certificates,

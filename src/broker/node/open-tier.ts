@@ -1,8 +1,9 @@
 /** Connects tiered storage with the other parts of the broker. Its code is loaded only if the broker has a store. */
+
+import { MAX_FAILING_TOPICS, type TierReport } from '../../../protocol/broker-reports.ts';
 import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { ConfigError } from '../../common/config/config-error.ts';
 import { REMOTE_METADATA_TOPIC } from '../../common/config/system-topics.ts';
-import { MAX_FAILING_TOPICS, TIER_REPORT, type TierReport } from '../config/tier-report.ts';
 import { hasRemoteStorage } from '../config/tiered-storage.ts';
 import { configResource, type MetadataDelta } from '../metadata/image/image.ts';
 import type { MetadataNode } from '../metadata/metadata-node.ts';
@@ -29,9 +30,7 @@ export async function openTier(ports: BrokerPorts, neighbours: Neighbours, make 
   const { config, view, fs, clock, random, loggers, buffers } = ports;
   if (!hasRemoteStorage(config)) {
     const startMs = clock.monotonic();
-    view.report(TIER_REPORT, () =>
-      JSON.stringify(reportWithoutStore(neighbours.replicas, clock.monotonic() - startMs)),
-    );
+    view.report('tier', () => reportWithoutStore(neighbours.replicas, clock.monotonic() - startMs));
     return null;
   }
   const { metadata, channel, brokerClient, topics, ...parts } = neighbours;
@@ -54,7 +53,7 @@ export async function openTier(ports: BrokerPorts, neighbours: Neighbours, make 
   }).catch((cause) => {
     throw new ConfigError(`${cause.message}.`, { cause });
   });
-  view.report(TIER_REPORT, () => JSON.stringify(tier.report()));
+  view.report('tier', () => tier.report());
   return tier;
 }
 

@@ -1,5 +1,5 @@
 /** The state of a broker's tiered partitions for `samsa doctor`, `samsa topic describe` and the console. */
-import { MAX_FAILING_TOPICS, type TierFailure, type TierReport } from '../config/tier-report.ts';
+import { MAX_FAILING_TOPICS, type TierFailure, type TierReport } from '../../../protocol/broker-reports.ts';
 import type { TieredPartition } from './partitions/tiered-partition.ts';
 import { StoreError } from './stores/store.ts';
 

@@ -1,12 +1,13 @@
 /** Tiered storage of a broker (KIP-405, ADR 0058): gives each tiered replica its remote part. Kafka's `RemoteLogManager`. */
+
 import { setMaxListeners } from 'node:events';
+import type { TierReport } from '../../../protocol/broker-reports.ts';
 import { Semaphore } from '../../common/async/semaphore.ts';
 import type { BufferPool } from '../../common/collections/buffer-pool.ts';
 import type { FileSystem } from '../../common/platform/files/file-system.ts';
 import { RepeatedWarnings } from '../../common/platform/logging/repeated-warnings.ts';
 import type { Random } from '../../common/platform/random.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
-import type { TierReport } from '../config/tier-report.ts';
 import type { FetchMemory } from '../replication/fetch-memory.ts';
 import type { ParkedRequests } from '../replication/parked-requests.ts';
 import type { Partition } from '../replication/partition.ts';

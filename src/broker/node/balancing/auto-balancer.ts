@@ -13,7 +13,6 @@ import { cancelOwnReassignments, cancelReassignments, executeReassignments } fro
 import { clientConfig } from '../../../client/client-config.ts';
 import { Cluster } from '../../../client/cluster.ts';
 import { sleep } from '../../../common/async/sleep.ts';
-import { AUTO_BALANCE_REPORT } from '../../../common/config/balance-keys.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import { ongoingReassignments } from '../../metadata/control/reassignment-control.ts';
 import type { MetadataImage } from '../../metadata/image/image.ts';
@@ -60,7 +59,7 @@ export class AutoBalancer {
   /** Follows the metadata from now on. */
   start(): Promise<void> {
     this.#stopping.addEventListener('abort', () => this.#resign(), { once: true });
-    this.#ports.view.report(AUTO_BALANCE_REPORT, () => JSON.stringify((this.#term && this.#status) ?? null));
+    this.#ports.view.report('autoBalance', () => (this.#term && this.#status) ?? null);
     return this.#metadata.addListener((image, delta) => {
       if (this.#stopping.aborted) return;
       this.#history.follow(image, delta);

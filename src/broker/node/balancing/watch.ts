@@ -1,5 +1,4 @@
 /** Loads automatic balancing when it is turned on. Other brokers do not pay for it. */
-import { AUTO_BALANCE_REPORT } from '../../../common/config/balance-keys.ts';
 import type { MetadataNode } from '../../metadata/metadata-node.ts';
 import type { ConfigFollowers } from '../config/config-followers.ts';
 import type { BrokerPorts } from '../ports.ts';
@@ -14,7 +13,7 @@ export async function watchAutoBalance(
 ): Promise<void> {
   const stopping = new AbortController();
   running.add('automatic balancing', () => stopping.abort());
-  ports.view.report(AUTO_BALANCE_REPORT, () => 'null');
+  ports.view.report('autoBalance', () => null);
   let isLoaded = false;
   const check = async (): Promise<void> => {
     const { samsaAutoBalance, samsaAutoBalanceMoves } = ports.view.current();

@@ -1,3 +1,4 @@
+import { type BrokerReports, encodeReport, REPORT_KEYS, type ReportName } from '../../../../protocol/broker-reports.ts';
 import { ConfigResourceType } from '../../../../protocol/constants.ts';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { ConfigError } from '../../../common/config/config-error.ts';
@@ -160,8 +161,8 @@ export class ConfigView {
   }
 
   /** Lets DescribeConfigs of this broker answer with `read()` if a request names the key (ADR 0054). */
-  report(key: string, read: () => string): void {
-    this.#reports.set(key, read);
+  report<Name extends ReportName>(name: Name, read: () => BrokerReports[Name]): void {
+    this.#reports.set(REPORT_KEYS[name], () => encodeReport(read()));
   }
 
   /** The reports among the keys of a request. */

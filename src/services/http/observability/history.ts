@@ -4,9 +4,6 @@ import type { Clock, Timer } from '../../../common/platform/clock.ts';
 import type { history as historySchema } from '../open-api/broker.ts';
 import type { FromSchema } from '../open-api/from-schema.ts';
 
-/** The key under which other brokers read the columns as JSON. They have up to 31 KB. */
-export const HISTORY_REPORT = 'samsa.report.history';
-
 const INTERVAL_MS = 10_000;
 const MAX_SAMPLES = 360;
 /** The share of requests that are not slower than the times in a sample. */

@@ -2,9 +2,6 @@ import type { QuotaUsage } from '../../../broker/node/facade.ts';
 import type { throttledClient } from '../open-api/cluster.ts';
 import type { FromSchema } from '../open-api/from-schema.ts';
 
-/** The key under which other brokers read `throttledClients` (ADR 0054). */
-export const THROTTLED_REPORT = 'samsa.report.throttled';
-
 /** A report has at most 32,767 bytes. */
 const MAX_CLIENTS = 30;
 const MAX_NAME_CHARS = 64;

@@ -22,9 +22,9 @@ import type { SchemaRegistry } from '../../schema-registry/registry.ts';
 import { checkMayRead, checkMayWriteTopic } from '../cluster-access.ts';
 import type { HttpContext } from '../context.ts';
 import { Idempotence } from '../idempotence.ts';
-import { HISTORY_REPORT, History } from '../observability/history.ts';
+import { History } from '../observability/history.ts';
 import { HttpMetrics } from '../observability/http-metrics.ts';
-import { THROTTLED_REPORT, throttledClients } from '../observability/throttled.ts';
+import { throttledClients } from '../observability/throttled.ts';
 import { OperationRunner } from '../operation-runner.ts';
 import type { UnfinishedProduce } from '../producers.ts';
 import type { TestControls } from '../test-controls.ts';
@@ -200,10 +200,8 @@ export class HttpServer {
         }
       : undefined;
     const history = aboutBroker?.history;
-    aboutBroker?.broker.report(HISTORY_REPORT, () => JSON.stringify(history?.columns()));
-    aboutBroker?.broker.report(THROTTLED_REPORT, () =>
-      JSON.stringify(throttledClients(aboutBroker.broker.quotaUsage())),
-    );
+    aboutBroker?.broker.report('history', () => history?.columns());
+    aboutBroker?.broker.report('throttled', () => JSON.stringify(throttledClients(aboutBroker.broker.quotaUsage())));
     const unfollow = [
       broker.onConfigs({
         check: async () => {},

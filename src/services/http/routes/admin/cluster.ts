@@ -2,12 +2,10 @@
 
 import type { FastifyInstance } from 'fastify';
 import { clusterHealth } from '../../../../admin/health/cluster-health.ts';
-import { fromBrokers, reported } from '../../../../client/reports.ts';
+import { fromBrokers, readReport } from '../../../../client/reports.ts';
 import { hostAndPort } from '../../../../common/net/address.ts';
 import { checkMayDescribeCluster } from '../../cluster-access.ts';
 import type { HttpContext } from '../../context.ts';
-import { HISTORY_REPORT } from '../../observability/history.ts';
-import { THROTTLED_REPORT } from '../../observability/throttled.ts';
 import { history as historySchema } from '../../open-api/broker.ts';
 import { clusterHistory, cluster as clusterSchema, throttledClient, throttledList } from '../../open-api/cluster.ts';
 import type { FromSchema } from '../../open-api/from-schema.ts';
@@ -59,7 +57,7 @@ export function clusterRoutes(
     async (request): Promise<FromSchema<typeof clusterHistory>> => {
       checkMayDescribeCluster(request, context, broker);
       const reports = await fromBrokers(context.clientOf(request).cluster, TIMEOUT, async (cluster, id) =>
-        id === context.config.nodeId ? history.columns() : readHistory(await reported(cluster, id, HISTORY_REPORT)),
+        id === context.config.nodeId ? history.columns() : readHistory(await readReport(cluster, id, 'history')),
       );
       return { brokers: reports.map(({ id, report }) => ({ id, history: report })) };
     },
@@ -78,7 +76,7 @@ export function clusterRoutes(
       checkMayDescribeCluster(request, context, broker);
       const isReport = request.compileValidationSchema(throttledReport);
       const reports = await fromBrokers(context.clientOf(request).cluster, TIMEOUT, (cluster, id) =>
-        reported(cluster, id, THROTTLED_REPORT),
+        readReport(cluster, id, 'throttled'),
       );
       const clientsOf = (report: unknown): FromSchema<typeof throttledClient>[] =>
         Array.isArray(report) && isReport(report) ? report : [];

@@ -1,0 +1,71 @@
+/**
+ * What a Samsa broker reports about itself beyond Kafka's protocol (ADR 0054). A report is JSON of at most 32,767 bytes.
+ * DescribeConfigs of a broker returns it only if the request names its key. Brokers register reports with
+ * `ConfigView.report`, and clients read them with `readReport`. Keys and shapes must stay compatible between versions.
+ *
+ * The locks of a share partition are not here: they are tagged fields in `schema/90-describe-share-group-offsets.ts`.
+ */
+
+export interface BrokerReports {
+  /** What automatic balancing is doing. Null on all brokers but the one that balances. */
+  readonly autoBalance: Finding | null;
+  /** Certificates that expire soon or have expired. */
+  readonly certificates: readonly Finding[];
+  /** Null if the broker has neither remote storage nor tiered topics. */
+  readonly tier: TierReport | null;
+  /** The body of `GET /broker/history`, up to 31 KB. The HTTP API validates it against its schema. */
+  readonly history: unknown;
+  /** This broker's clients in `GET /cluster/throttled`. The HTTP API validates them against its schema. */
+  readonly throttled: unknown;
+}
+
+export type ReportName = keyof BrokerReports;
+
+export const REPORT_KEYS: Readonly<Record<ReportName, string>> = {
+  autoBalance: 'samsa.auto.balance.status',
+  certificates: 'samsa.report.certificates',
+  tier: 'samsa.report.tier',
+  history: 'samsa.report.history',
+  throttled: 'samsa.report.throttled',
+};
+
+export function encodeReport(report: BrokerReports[ReportName]): string {
+  return JSON.stringify(report);
+}
+
+/** Finds a report in the configs of a DescribeConfigs response. Null if it is missing, as with Apache Kafka. */
+export function decodeReport<Name extends ReportName>(
+  name: Name,
+  configs: readonly { readonly name: string; readonly value: string | null }[],
+): BrokerReports[Name] | null {
+  return JSON.parse(configs.find((config) => config.name === REPORT_KEYS[name])?.value ?? 'null');
+}
+
+/** What is well or wrong, in the same words for `samsa doctor`, `samsa cluster` and the console. */
+export interface Finding {
+  readonly status: 'ok' | 'warning' | 'problem';
+  readonly text: string;
+  /** What to change. */
+  readonly advice?: string;
+  /** The topics that it is about, for programs. */
+  readonly topics?: readonly string[];
+}
+
+export const MAX_FAILING_TOPICS = 20;
+
+export interface TierReport {
+  /** The size of each topic in remote storage, of the partitions that the broker leads. Topics that do not fit are left out. */
+  readonly remoteBytes: readonly (readonly [topic: string, bytes: number])[];
+  readonly failure: TierFailure | null;
+}
+
+export interface TierFailure {
+  /** The number of partitions whose uploads, reads or deletions fail, and some of their topics. */
+  readonly partitions: number;
+  readonly topics: readonly string[];
+  /** How long the oldest failure has lasted, and its last error. */
+  readonly sinceMs: number;
+  readonly reason: string;
+  /** The sealed segments of these partitions that are not in remote storage. */
+  readonly waitingBytes: number;
+}
