@@ -64,6 +64,11 @@ export const INITIAL_EPOCH = 0;
 /** Closes a fetch session or a share session. */
 export const FINAL_EPOCH = -1;
 
+/** The epoch of a session's next request. It wraps around to 1, because 0 would open a new session. */
+export function nextSessionEpoch(epoch: number): number {
+  return epoch === 0x7fffffff ? 1 : epoch + 1;
+}
+
 // Member epochs in the heartbeats of consumer, share and streams groups.
 export const JOIN_GROUP_MEMBER_EPOCH = 0;
 export const LEAVE_GROUP_MEMBER_EPOCH = -1;

@@ -1,4 +1,5 @@
 /** Adds partitions, elects their leaders, and deletes their records. */
+import { ElectionType } from '../../protocol/constants.ts';
 import { ErrorCode } from '../../protocol/errors.ts';
 import { deleteRecordsRequest, deleteRecordsResponse } from '../../protocol/schema/21-delete-records.ts';
 import { createPartitionsRequest, createPartitionsResponse } from '../../protocol/schema/37-create-partitions.ts';
@@ -12,7 +13,7 @@ const CREATE_PARTITIONS = [createPartitionsRequest, createPartitionsResponse] as
 const ELECT_LEADERS = [electLeadersRequest, electLeadersResponse] as const;
 const DELETE_RECORDS = [deleteRecordsRequest, deleteRecordsResponse] as const;
 
-const ElectionType = { preferred: 0, unclean: 1 } as const;
+const ELECTION_TYPES = { preferred: ElectionType.PREFERRED, unclean: ElectionType.UNCLEAN };
 /** For DeleteRecords, in place of an offset. */
 const HIGH_WATERMARK = -1;
 
@@ -36,11 +37,11 @@ export async function addPartitions(
  */
 export async function electLeaders(
   cluster: Cluster,
-  type: keyof typeof ElectionType,
+  type: keyof typeof ELECTION_TYPES,
   partitions: readonly TopicPartition[] | null,
 ) {
   const topicPartitions = partitions && byTopic(partitions).map(([topic, indexes]) => ({ topic, partitions: indexes }));
-  const body = { electionType: ElectionType[type], topicPartitions, timeoutMs: cluster.config.requestTimeoutMs };
+  const body = { electionType: ELECTION_TYPES[type], topicPartitions, timeoutMs: cluster.config.requestTimeoutMs };
   const response = await (await cluster.any()).send(ELECT_LEADERS, body);
   throwIfFailed(response, 'the election');
   return response.replicaElectionResults.flatMap(({ topic, partitionResult }) =>

@@ -18,7 +18,7 @@ export type Isolation = 'read_uncommitted' | 'read_committed';
 
 /**
  * The offset of each partition's first record at `timestamp` (milliseconds) or later, −1 if there is none. Also accepts
- * `EARLIEST` and `LATEST`. Results are by `topic-partition`.
+ * `EARLIEST_TIMESTAMP` and `LATEST_TIMESTAMP`. Results are by `topic-partition`.
  */
 export async function listOffsets(
   cluster: Cluster,

@@ -1,4 +1,5 @@
 /** What the balancer knows about a cluster, and what it answers. Both a client and a controller can supply it (ADR 0057). */
+import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 
 export interface BrokerLayout {
   readonly id: number;
@@ -15,9 +16,7 @@ export interface BrokerLayout {
   readonly roomBytes?: number;
 }
 
-export interface PartitionLayout {
-  readonly topic: string;
-  readonly partition: number;
+export interface PartitionLayout extends TopicPartition {
   /** The first is the preferred leader. */
   readonly replicas: readonly number[];
   readonly isr: readonly number[];
@@ -50,9 +49,7 @@ export const REASONS: Readonly<Record<Reason, string>> = {
   leaders: 'uneven leaders',
 };
 
-export interface Move {
-  readonly topic: string;
-  readonly partition: number;
+export interface Move extends TopicPartition {
   readonly from: readonly number[];
   /** As many as `from`. The first is to lead. Equal to `from` if only an election is needed. */
   readonly to: readonly number[];

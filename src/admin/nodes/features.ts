@@ -1,4 +1,5 @@
 /** Describes, upgrades and downgrades the feature levels of a cluster (KIP-584, KIP-778). */
+import { UpgradeType } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { apiVersionsRequest, apiVersionsResponse } from '../../../protocol/schema/18-api-versions.ts';
 import { updateFeaturesRequest, updateFeaturesResponse } from '../../../protocol/schema/57-update-features.ts';
@@ -9,8 +10,11 @@ import { retry } from '../../common/async/retry.ts';
 const API_VERSIONS = [apiVersionsRequest, apiVersionsResponse] as const;
 const UPDATE_FEATURES = [updateFeaturesRequest, updateFeaturesResponse] as const;
 
-/** `FeatureUpdate.UpgradeType`. */
-const UPGRADE_TYPES = { upgrade: 1, downgrade: 2, 'unsafe-downgrade': 3 } as const;
+const UPGRADE_TYPES = {
+  upgrade: UpgradeType.UPGRADE,
+  downgrade: UpgradeType.SAFE_DOWNGRADE,
+  'unsafe-downgrade': UpgradeType.UNSAFE_DOWNGRADE,
+};
 
 /** Each voter tells a new active controller its directory after `controller.quorum.fetch.timeout.ms`, 2 s by default. */
 const VOTERS_TIMEOUT_MS = 15_000;

@@ -6,10 +6,11 @@ import { FINAL_EPOCH, INITIAL_EPOCH, ShareAcquireMode } from '../../../protocol/
 import { KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import { shareFetchRequest, shareFetchResponse } from '../../../protocol/schema/78-share-fetch.ts';
 import type { Decoded, Encodable } from '../../../protocol/schema/table.ts';
+import { byTopicId, partitionKey } from '../../../protocol/topic-partition.ts';
 import type { Acquisition } from '../share/acquisition.ts';
 import { ShareFetch } from '../share/share-fetch.ts';
 import type { SharePartition } from '../share/share-partition.ts';
-import { partitionKey, type SessionPartition, type ShareMember, type ShareSession } from '../share/share-sessions.ts';
+import type { SessionPartition, ShareMember, ShareSession } from '../share/share-sessions.ts';
 import type { BrokerContext } from './context.ts';
 import { handler } from './handler.ts';
 import { poolClientOf, type RequestContext } from './request-context.ts';
@@ -17,7 +18,6 @@ import { nodeEndpointsOf } from './shared/leader-hint.ts';
 import {
   type Acknowledged,
   acknowledgeAll,
-  byTopicId,
   errorFields,
   ledPartition,
   memberOf,

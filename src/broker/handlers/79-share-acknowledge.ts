@@ -2,9 +2,10 @@
 import { FINAL_EPOCH, INITIAL_EPOCH } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { shareAcknowledgeRequest, shareAcknowledgeResponse } from '../../../protocol/schema/79-share-acknowledge.ts';
+import { byTopicId } from '../../../protocol/topic-partition.ts';
 import { handler } from './handler.ts';
 import { nodeEndpointsOf } from './shared/leader-hint.ts';
-import { acknowledgeAll, byTopicId, errorFields, memberOf, requestedPartitions } from './shared/share-requests.ts';
+import { acknowledgeAll, errorFields, memberOf, requestedPartitions } from './shared/share-requests.ts';
 
 export const shareAcknowledge = handler({
   request: shareAcknowledgeRequest,

@@ -76,7 +76,5 @@ async function ask(
       codes.set(partitionName({ topic: name, partition: partitionIndex }), partitionErrorCode);
     }
   }
-  return partitions.map(({ topic, partition }) =>
-    errorName(codes.get(partitionName({ topic, partition })) ?? ErrorCode.NONE),
-  );
+  return partitions.map((each) => errorName(codes.get(partitionName(each)) ?? ErrorCode.NONE));
 }

@@ -17,11 +17,11 @@ export function markerChannel(brokerClient: BrokerClient, image: () => MetadataI
       const request = { markers: [{ ...marker, transactionResult: committed, topics }] };
       const response = await brokerClient.send(brokerId, WRITE_TXN_MARKERS, request);
       const codes = new Map<string, number>();
-      for (const { name, partitions: written } of response.markers[0]?.topics ?? []) {
-        for (const { partitionIndex, errorCode } of written)
-          codes.set(partitionName({ topic: name, partition: partitionIndex }), errorCode);
+      for (const { name: topic, partitions: written } of response.markers[0]?.topics ?? []) {
+        for (const { partitionIndex: partition, errorCode } of written)
+          codes.set(partitionName({ topic, partition }), errorCode);
       }
-      return partitions.map(({ topic, partition }) => errorName(codes.get(partitionName({ topic, partition })) ?? -1));
+      return partitions.map((each) => errorName(codes.get(partitionName(each)) ?? -1));
     },
   };
 }

@@ -1,4 +1,4 @@
-import { FINAL_EPOCH, INITIAL_EPOCH, INVALID_SESSION_ID } from '../../../protocol/constants.ts';
+import { FINAL_EPOCH, INITIAL_EPOCH, INVALID_SESSION_ID, nextSessionEpoch } from '../../../protocol/constants.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { ZERO_UUID } from '../../../protocol/wire/uuid-text.ts';
 import { FairPool } from '../../common/collections/fair-pool.ts';
@@ -150,7 +150,7 @@ export class FetchSessionCache {
       }
       session.bytes += addedBytes;
     }
-    session.epoch = nextEpoch(session.epoch);
+    session.epoch = nextSessionEpoch(session.epoch);
     session.lastUsedMs = this.#clock.now();
     session.endWait = () => {};
     const expectedEpoch = session.epoch;
@@ -192,7 +192,7 @@ export class FetchSessionCache {
       createdMs: now,
       partitions: new Map(),
       lastUsedMs: now,
-      epoch: nextEpoch(INITIAL_EPOCH),
+      epoch: nextSessionEpoch(INITIAL_EPOCH),
       endWait: () => {},
     };
     this.#sessions.set(session.id, session);
@@ -250,11 +250,6 @@ function keyOf({ topic, topicId, partition }: Pick<FetchPartition, 'topic' | 'to
 /** The same for all requests with the same `keyOf`. */
 function bytesOf({ topic, topicId }: Pick<FetchPartition, 'topic' | 'topicId'>): number {
   return PARTITION_BYTES + (topicId === ZERO_UUID ? 2 * (topic?.length ?? 0) : 0);
-}
-
-/** 2^31 − 1 is followed by 1, because 0 and −1 have special meanings. */
-function nextEpoch(epoch: number): number {
-  return epoch === 0x7fffffff ? 1 : epoch + 1;
 }
 
 function sessionless(partitions: readonly FetchPartition[]): FetchContext {

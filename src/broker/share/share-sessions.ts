@@ -3,18 +3,13 @@
  * session ends with the connection that opened it.
  */
 
-import { FINAL_EPOCH } from '../../../protocol/constants.ts';
+import { FINAL_EPOCH, nextSessionEpoch } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
+import { partitionKey, type TopicIdPartition } from '../../../protocol/topic-partition.ts';
 import { FairPool } from '../../common/collections/fair-pool.ts';
 
-const HIGHEST_EPOCH = 2 ** 31 - 1;
 /** Clients may name any partition, also those that do not exist. No broker leads as many as a session may have. */
 const MAX_PARTITIONS = { ofSession: 20_000, ofAll: 500_000 };
-
-export interface TopicIdPartition {
-  readonly topicId: string;
-  readonly partition: number;
-}
 
 export interface SessionPartition extends TopicIdPartition {
   /** Whether the next answer must contain it even without records, because it is new or had an error. */
@@ -46,10 +41,6 @@ export interface ShareSessionsOptions {
   readonly onOpen: (member: ShareMember) => void;
   /** A member has no session any more. `isOrderly` is false if its connection was closed. */
   readonly onEnd: (member: ShareMember, isOrderly: boolean) => void;
-}
-
-export function partitionKey({ topicId, partition }: TopicIdPartition): string {
-  return `${topicId}:${partition}`;
 }
 
 export class ShareSessions {
@@ -123,7 +114,7 @@ export class ShareSessions {
       if (epoch !== session.epoch) {
         throw new KafkaError('INVALID_SHARE_SESSION_EPOCH', `the session expects epoch ${session.epoch}, not ${epoch}`);
       }
-      session.epoch = epoch === HIGHEST_EPOCH ? 1 : epoch + 1;
+      session.epoch = nextSessionEpoch(epoch);
     }
     session.endWait?.();
     return session;

@@ -15,20 +15,20 @@ const TYPES: Readonly<Record<string, number>> = {
   group: ConfigResourceType.GROUP,
 };
 
-/** `DescribeConfigsResponse.ConfigSource`. */
 const SOURCES: Readonly<Record<number, string>> = {
-  0: 'unknown',
-  1: 'topic',
-  2: 'broker',
-  3: 'cluster default',
-  4: 'file',
-  5: 'default',
-  6: 'broker logger',
-  7: 'client metrics',
-  8: 'group',
+  [ConfigSource.UNKNOWN]: 'unknown',
+  [ConfigSource.TOPIC_CONFIG]: 'topic',
+  [ConfigSource.DYNAMIC_BROKER_CONFIG]: 'broker',
+  [ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG]: 'cluster default',
+  [ConfigSource.STATIC_BROKER_CONFIG]: 'file',
+  [ConfigSource.DEFAULT_CONFIG]: 'default',
+  [ConfigSource.DYNAMIC_BROKER_LOGGER_CONFIG]: 'broker logger',
+  [ConfigSource.CLIENT_METRICS_CONFIG]: 'client metrics',
+  [ConfigSource.GROUP_CONFIG]: 'group',
 };
+const DYNAMIC: number[] = [ConfigSource.DYNAMIC_BROKER_CONFIG, ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG];
 /** The value comes from a file, the environment or a default, so it was not set on the resource. */
-const NOT_SET = new Set([0, 2, 3, 4, ConfigSource.DEFAULT_CONFIG]);
+const NOT_SET = [ConfigSource.UNKNOWN, ...DYNAMIC, ConfigSource.STATIC_BROKER_CONFIG, ConfigSource.DEFAULT_CONFIG];
 
 export interface ConfigEntry {
   readonly name: string;
@@ -61,8 +61,8 @@ export async function configEntries(
 
 function isSetOn(type: number, source: number): boolean {
   // For a broker, dynamic values of the broker and of the whole cluster count as set.
-  if (type === ConfigResourceType.BROKER) return source === 2 || source === 3;
-  return !NOT_SET.has(source);
+  if (type === ConfigResourceType.BROKER) return DYNAMIC.includes(source);
+  return !NOT_SET.includes(source);
 }
 
 export function resource(typeText: string, nameText: string): ConfigResource {

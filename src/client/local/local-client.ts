@@ -150,8 +150,8 @@ export class LocalClient {
   }
 
   /**
-   * The offset of each partition's first record at `timestamp` or later, −1 if there is none. `EARLIEST` means the start
-   * of the log, `LATEST` the end that consumers see. Rejects with an error of any partition.
+   * The offset of each partition's first record at `timestamp` or later, −1 if there is none. `EARLIEST_TIMESTAMP` means the start
+   * of the log, `LATEST_TIMESTAMP` the end that consumers see. Rejects with an error of any partition.
    */
   async listOffsets(
     topic: string,

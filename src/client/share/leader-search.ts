@@ -1,9 +1,9 @@
 import { ErrorCode, type KafkaError } from '../../../protocol/errors.ts';
+import { partitionKey } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../cluster.ts';
 import { errorOf } from '../errors.ts';
 import type { SharePartition } from './lock.ts';
 import { isFinal } from './share-member.ts';
-import { keyOf } from './share-session.ts';
 
 export interface FoundLeaders {
   /** The partitions by the id of their leader. */
@@ -48,9 +48,9 @@ export class LeaderSearch {
       missing ??= error;
       for (const told of partitions) {
         const partition = { topic, topicId, partition: told.partitionIndex };
-        const known = before.get(keyOf(partition));
+        const known = before.get(partitionKey(partition));
         const newest = known !== undefined && known.leaderEpoch > told.leaderEpoch ? known : told;
-        this.#newest.set(keyOf(partition), newest);
+        this.#newest.set(partitionKey(partition), newest);
         const led = byLeader.get(newest.leaderId) ?? [];
         led.push(partition);
         if (newest.leaderId >= 0) byLeader.set(newest.leaderId, led);

@@ -1,11 +1,10 @@
+import type { AcknowledgeType } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { Clock, Timer } from '../../common/platform/clock.ts';
 import type { ConsumedMessage } from '../messages.ts';
 
-/** Kafka's `AcknowledgeType`. A gap is an acquired offset without a message. */
-export const AcknowledgeType = { gap: 0, accept: 1, release: 2, reject: 3, renew: 4 } as const;
-export type Acknowledge = keyof typeof AcknowledgeType;
+export type Acknowledge = Lowercase<keyof typeof AcknowledgeType>;
 
 /** How a delivery ends: the message is done, is delivered again, or is never delivered again. */
 export type Outcome = 'accept' | 'release' | 'reject';

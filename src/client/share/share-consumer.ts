@@ -1,5 +1,6 @@
 import { KafkaError } from '../../../protocol/errors.ts';
 import { loadDecompressors } from '../../../protocol/records/compression.ts';
+import { partitionKey } from '../../../protocol/topic-partition.ts';
 import type { Clock, Timer } from '../../common/platform/clock.ts';
 import type { Cluster } from '../cluster.ts';
 import { Backoff } from './backoff.ts';
@@ -9,7 +10,7 @@ import type { Delivery, SharePartition } from './lock.ts';
 import { prepareQueue, type QueueSettings } from './queue-settings.ts';
 import { type ReceiveOptions, Receivers } from './receivers.ts';
 import { isFinal, ShareMember } from './share-member.ts';
-import { keyOf, ShareSession } from './share-session.ts';
+import { ShareSession } from './share-session.ts';
 
 /** If a fetch is this late, its receivers try other brokers. */
 const OVERDUE_MS = 2000;
@@ -289,7 +290,7 @@ export class ShareConsumer {
 
   /** The partition rests until the next look-up. */
   #partitionFailed(leader: Leader, partition: SharePartition, error: KafkaError, startedMs: number): void {
-    leader.partitions = leader.partitions.filter((each) => keyOf(each) !== keyOf(partition));
+    leader.partitions = leader.partitions.filter((each) => partitionKey(each) !== partitionKey(partition));
     // The topic may have been created again, or the group has not initialized the state of a new partition yet.
     if (!this.#isResting) this.#member.hurry();
     this.#failed(error, startedMs, FINAL_FOR_PARTITION.includes(error.error));

@@ -4,6 +4,7 @@ import {
   shareGroupHeartbeatRequest,
   shareGroupHeartbeatResponse,
 } from '../../../protocol/schema/76-share-group-heartbeat.ts';
+import { partitionKey } from '../../../protocol/topic-partition.ts';
 import { ConnectionError } from '../../common/net/client-socket.ts';
 import type { Timer } from '../../common/platform/clock.ts';
 import { randomUuid } from '../../common/platform/random.ts';
@@ -11,7 +12,6 @@ import { isCertificateError } from '../advice.ts';
 import { type Cluster, mayPass } from '../cluster.ts';
 import { errorOf } from '../errors.ts';
 import { Backoff } from './backoff.ts';
-import { keyOf } from './share-session.ts';
 
 const HEARTBEAT = [shareGroupHeartbeatRequest, shareGroupHeartbeatResponse] as const;
 /** The pauses between heartbeats of a member without partitions. */
@@ -138,7 +138,7 @@ export class ShareMember {
     this.#hasJoined = true;
     this.#epoch = response.memberEpoch;
     const assigned = response.assignment?.topicPartitions.flatMap(({ topicId, partitions }) =>
-      partitions.map((partition) => keyOf({ topicId, partition })),
+      partitions.map((partition) => partitionKey({ topicId, partition })),
     );
     if (assigned !== undefined) this.#assignment = new Set(assigned);
     return response.heartbeatIntervalMs;

@@ -1,9 +1,15 @@
-import { FINAL_EPOCH, INITIAL_EPOCH, ShareAcquireMode } from '../../../protocol/constants.ts';
+import {
+  AcknowledgeType,
+  FINAL_EPOCH,
+  INITIAL_EPOCH,
+  nextSessionEpoch,
+  ShareAcquireMode,
+} from '../../../protocol/constants.ts';
 import { isRetriable, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import { shareFetchRequest, shareFetchResponse } from '../../../protocol/schema/78-share-fetch.ts';
 import { shareAcknowledgeRequest, shareAcknowledgeResponse } from '../../../protocol/schema/79-share-acknowledge.ts';
 import type { Decoded } from '../../../protocol/schema/table.ts';
-import { partitionName } from '../../../protocol/topic-partition.ts';
+import { byTopicId, partitionKey, partitionName } from '../../../protocol/topic-partition.ts';
 import { sleep } from '../../common/async/sleep.ts';
 import { ConnectionError } from '../../common/net/client-socket.ts';
 import type { Cluster } from '../cluster.ts';
@@ -11,13 +17,14 @@ import type { BrokerLink } from '../connection-pool.ts';
 import { errorOf, requestError, throwIfFailed } from '../errors.ts';
 import { Unpacker } from '../unpacker.ts';
 import { recordsAt } from './acquired-records.ts';
-import { type Acknowledge, AcknowledgeType, type Delivery, Lock, type SharePartition } from './lock.ts';
+import { type Acknowledge, type Delivery, Lock, type SharePartition } from './lock.ts';
 
 const SHARE_FETCH = [shareFetchRequest, shareFetchResponse] as const;
 const SHARE_ACKNOWLEDGE = [shareAcknowledgeRequest, shareAcknowledgeResponse] as const;
 /** The first version with a strict limit of records (KIP-1206) and with renewals (KIP-1222). */
 const OLDEST_VERSION = 2;
-const MAX_EPOCH = 0x7fffffff;
+const { GAP, ACCEPT, RELEASE, REJECT, RENEW } = AcknowledgeType;
+const ACKNOWLEDGE_TYPES = { gap: GAP, accept: ACCEPT, release: RELEASE, reject: REJECT, renew: RENEW };
 const MAX_BYTES = 1024 * 1024;
 /** What is taken out of one answer. A megabyte of batches can hold a gigabyte. */
 const BUDGET_BYTES = 32 * 1024 * 1024;
@@ -138,9 +145,9 @@ export class ShareSession {
   async #fetch(partitions: readonly SharePartition[], maxRecords: number, maxWaitMs: number): Promise<ShareFetched> {
     const { groupId, memberId } = this.#options;
     const link = await this.#connect();
-    const wanted = new Map(partitions.map((each) => [keyOf(each), each]));
-    const added = partitions.filter((each) => !this.#partitions.has(keyOf(each)));
-    const removed = [...this.#partitions.values()].filter((each) => !wanted.has(keyOf(each)));
+    const wanted = new Map(partitions.map((each) => [partitionKey(each), each]));
+    const added = partitions.filter((each) => !this.#partitions.has(partitionKey(each)));
+    const removed = [...this.#partitions.values()].filter((each) => !wanted.has(partitionKey(each)));
     const body = {
       groupId,
       memberId,
@@ -151,8 +158,8 @@ export class ShareSession {
       maxRecords,
       batchSize: maxRecords,
       shareAcquireMode: ShareAcquireMode.RECORD_LIMIT,
-      topics: byTopicId(added, (each) => [each, { partitionIndex: each.partition }]),
-      forgottenTopicsData: byTopicId(removed, (each) => [each, each.partition]),
+      topics: byTopicId(added.map(({ topicId, partition }) => [topicId, { partitionIndex: partition }])),
+      forgottenTopicsData: byTopicId(removed.map(({ topicId, partition }) => [topicId, partition])),
     };
     // The broker gives the records to other members at once, so their handlers must learn of it.
     const onClose = (failure: Error): void => {
@@ -165,7 +172,7 @@ export class ShareSession {
     const errors: [SharePartition, KafkaError][] = [];
     for (const { topicId, partitions: responses } of response.responses) {
       for (const each of responses) {
-        const partition = wanted.get(keyOf({ topicId, partition: each.partitionIndex }));
+        const partition = wanted.get(partitionKey({ topicId, partition: each.partitionIndex }));
         if (partition === undefined) continue;
         try {
           throwIfFailed(each, `ShareFetch of ${partitionName(partition)}`);
@@ -213,7 +220,7 @@ export class ShareSession {
 
   #nextEpoch(): number {
     const epoch = this.#epoch;
-    this.#epoch = epoch === MAX_EPOCH ? 1 : epoch + 1;
+    this.#epoch = nextSessionEpoch(epoch);
     return epoch;
   }
 
@@ -259,7 +266,7 @@ export class ShareSession {
   }
 
   #lock(partition: SharePartition, offset: number, durationMs: number): Lock {
-    const key = `${keyOf(partition)}:${offset}`;
+    const key = `${partitionKey(partition)}:${offset}`;
     this.#locks.get(key)?.lose('the message was delivered again');
     const lock = new Lock({ partition, offset, durationMs, clock: this.#cluster.ports.clock, send: this.#send });
     this.#locks.set(key, lock);
@@ -282,9 +289,9 @@ export class ShareSession {
     const taken = new Set<Lock>();
     for (const each of this.#waiting.splice(0)) {
       const { refusal, partition } = each.lock;
-      const others = byPartition.get(keyOf(partition));
+      const others = byPartition.get(partitionKey(partition));
       if (refusal !== undefined) each.reject(refusal);
-      else if (others === undefined) byPartition.set(keyOf(partition), [each]);
+      else if (others === undefined) byPartition.set(partitionKey(partition), [each]);
       else if (taken.has(each.lock) || each.isAlone || others[0]!.isAlone) this.#waiting.push(each);
       else others.push(each);
       taken.add(each.lock);
@@ -300,15 +307,17 @@ export class ShareSession {
       memberId,
       shareSessionEpoch: this.#nextEpoch(),
       isRenewAck: lists.some((list) => list.some(({ type }) => type === 'renew')),
-      topics: byTopicId(lists, (list) => {
-        const { partition } = list[0]!.lock;
-        return [partition, { partitionIndex: partition.partition, acknowledgementBatches: rangesOf(list) }];
-      }),
+      topics: byTopicId(
+        lists.map((list) => {
+          const { topicId, partition } = list[0]!.lock.partition;
+          return [topicId, { partitionIndex: partition, acknowledgementBatches: rangesOf(list) }];
+        }),
+      ),
     });
     throwIfFailed(response, `group ${groupId}`);
     const results = new Map(
       response.responses.flatMap(({ topicId, partitions }) =>
-        partitions.map((each) => [keyOf({ topicId, partition: each.partitionIndex }), each] as const),
+        partitions.map((each) => [partitionKey({ topicId, partition: each.partitionIndex }), each] as const),
       ),
     );
     let mustPause = false;
@@ -352,7 +361,8 @@ export class ShareSession {
 
   #loseAllOf(partition: SharePartition, cause: KafkaError): void {
     for (const lock of [...this.#locks.values()]) {
-      if (keyOf(lock.partition) === keyOf(partition)) lock.lose('the broker no longer leads the partition', cause);
+      if (partitionKey(lock.partition) === partitionKey(partition))
+        lock.lose('the broker no longer leads the partition', cause);
     }
   }
 
@@ -374,31 +384,14 @@ export class ShareSession {
   }
 }
 
-/** Topics are told apart by id, since one can be deleted and created again. */
-export function keyOf({ topicId, partition }: Pick<SharePartition, 'topicId' | 'partition'>): string {
-  return `${topicId}:${partition}`;
-}
-
-function byTopicId<T, Entry>(
-  items: readonly T[],
-  entryOf: (item: T) => readonly [SharePartition, Entry],
-): { topicId: string; partitions: Entry[] }[] {
-  const topics = new Map<string, { topicId: string; partitions: Entry[] }>();
-  for (const [{ topicId }, entry] of items.map(entryOf)) {
-    const topic = topics.get(topicId) ?? { topicId, partitions: [] };
-    topic.partitions.push(entry);
-    topics.set(topicId, topic);
-  }
-  return [...topics.values()];
-}
-
 /** Ascending ranges of offsets with one type each. */
 function rangesOf(list: readonly Acknowledgement[]) {
   const ranges: { firstOffset: number; lastOffset: number; acknowledgeTypes: [number] }[] = [];
   for (const { lock, type } of list.toSorted((a, b) => a.lock.offset - b.lock.offset)) {
     const last = ranges.at(-1);
-    if (last?.lastOffset === lock.offset - 1 && last.acknowledgeTypes[0] === AcknowledgeType[type]) last.lastOffset++;
-    else ranges.push({ firstOffset: lock.offset, lastOffset: lock.offset, acknowledgeTypes: [AcknowledgeType[type]] });
+    if (last?.lastOffset === lock.offset - 1 && last.acknowledgeTypes[0] === ACKNOWLEDGE_TYPES[type]) last.lastOffset++;
+    else
+      ranges.push({ firstOffset: lock.offset, lastOffset: lock.offset, acknowledgeTypes: [ACKNOWLEDGE_TYPES[type]] });
   }
   return ranges;
 }

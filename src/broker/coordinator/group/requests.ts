@@ -3,6 +3,7 @@
  * to and from the protocol's messages.
  */
 import type { ErrorName } from '../../../../protocol/errors.ts';
+import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
 import type { TransactionalProducer } from '../runtime/partition-writer.ts';
 
 /** The member that sends a request. */
@@ -131,9 +132,7 @@ export interface TopicPartitionOfGroup {
 }
 
 /** The group's offset in a partition, or −1 if it has committed none. */
-export interface FetchedOffset {
-  readonly topic: string;
-  readonly partition: number;
+export interface FetchedOffset extends TopicPartition {
   readonly error: ErrorName;
   readonly offset: number;
   readonly leaderEpoch: number;

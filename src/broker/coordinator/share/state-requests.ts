@@ -6,6 +6,7 @@ import * as write from '../../../../protocol/schema/85-write-share-group-state.t
 import * as remove from '../../../../protocol/schema/86-delete-share-group-state.ts';
 import * as summary from '../../../../protocol/schema/87-read-share-group-state-summary.ts';
 import type { Decoded, Encodable, Message } from '../../../../protocol/schema/table.ts';
+import { byTopicId, partitionKey } from '../../../../protocol/topic-partition.ts';
 import {
   type ReadState,
   type SharePartitionKey,
@@ -58,17 +59,11 @@ export async function sendCalls(
   brokerId: number,
   calls: readonly { readonly key: SharePartitionKey; readonly request: StateCall }[],
 ): Promise<(PartitionResponse | KafkaError)[]> {
-  const byTopic = new Map<string, { readonly partition: number }[]>();
-  for (const { key, request } of calls) {
-    const partitions = byTopic.get(key.topicId) ?? [];
-    byTopic.set(key.topicId, partitions);
-    partitions.push({ partition: key.partition, ...request.fields });
-  }
+  const topics = byTopicId(
+    calls.map(({ key, request }) => [key.topicId, { partition: key.partition, ...request.fields }]),
+  );
   const { key, request } = calls[0]!;
-  const body = {
-    groupId: key.groupId,
-    topics: Array.from(byTopic, ([topicId, partitions]) => ({ topicId, partitions })),
-  };
+  const body = { groupId: key.groupId, topics };
   const responses = new Map<string, PartitionResponse | KafkaError>();
   try {
     const { results } = await send<StateApi[0], StateApi[1]>(brokerId, APIS[request.kind], body);
@@ -77,7 +72,7 @@ export async function sendCalls(
         const error = errorName(response.errorCode);
         const result = response.errorCode === ErrorCode.NONE ? Object.assign({}, NO_RESPONSE, response) : undefined;
         responses.set(
-          `${topicId}:${response.partition}`,
+          partitionKey({ topicId, partition: response.partition }),
           result ?? new KafkaError(error, response.errorMessage ?? error),
         );
       }
@@ -89,5 +84,5 @@ export async function sendCalls(
   }
   // Coordinators answer nothing for an empty group id.
   const missing = (): KafkaError => new KafkaError('INVALID_REQUEST', 'the share coordinator ignored the request');
-  return calls.map(({ key }) => responses.get(`${key.topicId}:${key.partition}`) ?? missing());
+  return calls.map(({ key }) => responses.get(partitionKey(key)) ?? missing());
 }

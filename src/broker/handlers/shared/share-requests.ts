@@ -2,10 +2,11 @@
 
 import { AclOperation } from '../../../../protocol/acls.ts';
 import { KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
+import { partitionKey, type TopicIdPartition } from '../../../../protocol/topic-partition.ts';
 import { SHARE_VERSION } from '../../metadata/features.ts';
 import type { Partition } from '../../replication/partition.ts';
 import { type AcknowledgementBatch, parseAcknowledgements } from '../../share/acknowledgements.ts';
-import { partitionKey, type ShareMember, type TopicIdPartition } from '../../share/share-sessions.ts';
+import type { ShareMember } from '../../share/share-sessions.ts';
 import { checkTopicAccess } from '../access/access.ts';
 import type { BrokerContext } from '../context.ts';
 import type { RequestContext } from '../request-context.ts';
@@ -129,15 +130,4 @@ export function errorFields(
   const topic = broker.image().topicsById.get(wanted.topicId)?.name;
   const hint = leaderHint(error, { topic, partition: wanted.partition }, broker);
   return { errorCode: error.errorCode, errorMessage: error.message, ...hint };
-}
-
-/** The `responses` of an answer. */
-export function byTopicId<HandlerResponse>(responses: Iterable<readonly [topicId: string, response: HandlerResponse]>) {
-  const topics = new Map<string, HandlerResponse[]>();
-  for (const [topicId, response] of responses) {
-    const partitions = topics.get(topicId);
-    if (partitions === undefined) topics.set(topicId, [response]);
-    else partitions.push(response);
-  }
-  return Array.from(topics, ([topicId, partitions]) => ({ topicId, partitions }));
 }

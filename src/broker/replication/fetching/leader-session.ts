@@ -2,7 +2,7 @@
  * The follower's side of an incremental fetch session (KIP-227): decides which partitions a request has to name.
  * Corresponds to Kafka's `FetchSessionHandler`; `fetch-session.ts` is the leader's side.
  */
-import { INITIAL_EPOCH, INVALID_SESSION_ID } from '../../../../protocol/constants.ts';
+import { INITIAL_EPOCH, INVALID_SESSION_ID, nextSessionEpoch } from '../../../../protocol/constants.ts';
 import { ErrorCode, errorName, KafkaError } from '../../../../protocol/errors.ts';
 import type { fetchRequest, fetchResponse } from '../../../../protocol/schema/01-fetch.ts';
 import type { Decoded, Encodable } from '../../../../protocol/schema/table.ts';
@@ -11,7 +11,6 @@ import type { FollowedPartition } from './followed-partition.ts';
 type Topic = NonNullable<Encodable<typeof fetchRequest>['topics']>[number];
 type WantedPartition = NonNullable<Topic['partitions']>[number];
 
-const LAST_EPOCH = 0x7fffffff;
 /** The leader has lost or closed the session. The next request begins another one. */
 const SESSION_ERRORS: ReadonlySet<number> = new Set([
   ErrorCode.FETCH_SESSION_ID_NOT_FOUND,
@@ -81,7 +80,7 @@ export class LeaderSession {
     this.#news.clear();
     this.#forgotten.clear();
     const session = { sessionId: this.#id, sessionEpoch: this.#epoch, topics, forgottenTopicsData };
-    if (this.isOpen) this.#epoch = this.#epoch === LAST_EPOCH ? 1 : this.#epoch + 1;
+    if (this.isOpen) this.#epoch = nextSessionEpoch(this.#epoch);
     return session;
   }
 

@@ -1,4 +1,5 @@
 /** The state that the records of `__remote_log_metadata` lead to, for any number of partitions. */
+import { partitionKey } from '../../../../protocol/topic-partition.ts';
 import type { RemoteRecord, TopicIdPartition } from './records.ts';
 import { RemoteSegments } from './remote-segments.ts';
 
@@ -17,7 +18,7 @@ export class RemoteMetadata {
   }
 
   of(partition: PartitionId): RemoteSegments | undefined {
-    return this.#partitions.get(keyOf(partition));
+    return this.#partitions.get(partitionKey(partition));
   }
 
   partitions(): IterableIterator<RemoteSegments> {
@@ -25,16 +26,12 @@ export class RemoteMetadata {
   }
 
   forget(partition: PartitionId): void {
-    this.#partitions.delete(keyOf(partition));
+    this.#partitions.delete(partitionKey(partition));
   }
 
   #ensure(partition: TopicIdPartition): RemoteSegments {
     const segments = this.of(partition) ?? new RemoteSegments(partition);
-    this.#partitions.set(keyOf(partition), segments);
+    this.#partitions.set(partitionKey(partition), segments);
     return segments;
   }
-}
-
-function keyOf({ topicId, partition }: PartitionId): string {
-  return `${topicId}:${partition}`;
 }
