@@ -1,8 +1,8 @@
 import { errorName, isRetriable, KafkaError } from '../../protocol/errors.ts';
 import { buildBatch } from '../../protocol/records/builder.ts';
 import type { CompressionType } from '../../protocol/records/compression.ts';
-import { produceRequest, produceResponse } from '../../protocol/schema/00-produce.ts';
 import { ConnectionError } from '../common/net/client-socket.ts';
+import { PRODUCE_BY_NAME_VERSION, produce } from '../common/net/produce.ts';
 import type { Cluster } from './cluster.ts';
 import {
   type BatchResponse,
@@ -17,9 +17,6 @@ import { type Message, recordSizeBound, toRecord } from './messages.ts';
 import { groupByLeader } from './offsets.ts';
 import { partitionForKey, StickyPartitions } from './partitioner.ts';
 
-const PRODUCE = [produceRequest, produceResponse] as const;
-/** The last version that identifies topics by name. */
-const PRODUCE_VERSION = 12;
 const DEFAULT_TIMEOUT_MS = 30_000;
 
 /**
@@ -130,11 +127,14 @@ export class Producer {
         records: buildBatch(records, { compression, ...identity?.stamp(topic, partition) }),
       }));
       const transactionalId = identity?.transactionalId ?? null;
-      const body = { transactionalId, acks, timeoutMs, topicData: [{ name: topic, partitionData }] };
-      const options = { maxVersion: PRODUCE_VERSION, timeoutMs };
+      const options = { maxVersion: PRODUCE_BY_NAME_VERSION, timeoutMs };
       try {
-        const { responses } = await this.#cluster.toLeader(leader, led, PRODUCE, body, options);
-        for (const each of responses.flatMap(({ partitionResponses }) => partitionResponses)) {
+        const responses = await produce(
+          (api, body) => this.#cluster.toLeader(leader, led, api, body, options),
+          { name: topic, partitionData },
+          { transactionalId, acks, timeoutMs },
+        );
+        for (const each of responses) {
           results.set(each.index, each);
           if (isRetriable(errorName(each.errorCode))) this.#cluster.forgetLeader(topic, each.index);
         }

@@ -1,7 +1,7 @@
 /** Connects the share partitions with the other parts of the broker. */
 import { ErrorCode, errorName, KafkaError } from '../../../protocol/errors.ts';
-import { produceRequest, produceResponse } from '../../../protocol/schema/00-produce.ts';
 import { ConnectionError } from '../../common/net/client-socket.ts';
+import { produce } from '../../common/net/produce.ts';
 import { RepeatedWarnings } from '../../common/platform/logging/repeated-warnings.ts';
 import { excerptsBy } from '../log/excerpt.ts';
 import type { MetadataImage } from '../metadata/image/image.ts';
@@ -12,10 +12,6 @@ import { type SharePorts, ShareStats } from '../share/share-ports.ts';
 import type { BrokerClient } from './peers/broker-client.ts';
 import type { BrokerPorts } from './ports.ts';
 import type { TopicCreation } from './topic-creation.ts';
-
-const PRODUCE = [produceRequest, produceResponse] as const;
-/** Below the time-out of requests between brokers. */
-const PRODUCE_TIMEOUT_MS = 25_000;
 
 interface Neighbours extends Pick<SharePorts, 'parked' | 'fetchMemory' | 'persister'> {
   readonly image: () => MetadataImage;
@@ -59,13 +55,11 @@ export function openShares(ports: BrokerPorts, neighbours: Neighbours): SharePar
 
 function producer(brokerClient: BrokerClient): DeadLetterPorts['produce'] {
   return async (leaderId, { name, id: topicId }, index, records) => {
-    const topicData = [{ name, topicId, partitionData: [{ index, records }] }];
-    const { responses } = await brokerClient
-      .send(leaderId, PRODUCE, { acks: -1, timeoutMs: PRODUCE_TIMEOUT_MS, topicData })
-      .catch((cause) => {
-        throw cause instanceof ConnectionError ? new KafkaError('NETWORK_EXCEPTION', cause.message, { cause }) : cause;
-      });
-    const { errorCode = ErrorCode.UNKNOWN_SERVER_ERROR, errorMessage } = responses[0]?.partitionResponses[0] ?? {};
+    const topic = { name, topicId, partitionData: [{ index, records }] };
+    const [response] = await produce((api, body) => brokerClient.send(leaderId, api, body), topic).catch((cause) => {
+      throw cause instanceof ConnectionError ? new KafkaError('NETWORK_EXCEPTION', cause.message, { cause }) : cause;
+    });
+    const { errorCode = ErrorCode.UNKNOWN_SERVER_ERROR, errorMessage } = response ?? {};
     if (errorCode === ErrorCode.NONE) return;
     const error = errorName(errorCode);
     throw new KafkaError(error, `${name}-${index} refused them: ${errorMessage ?? error}`);

@@ -6,11 +6,11 @@ import { CONSUMER_REPLICA_ID, EARLIEST_TIMESTAMP, LATEST_TIMESTAMP, NO_LEADER } 
 import { ErrorCode, errorName, KafkaError } from '../../../protocol/errors.ts';
 import { batches, records } from '../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
-import { produceRequest, produceResponse } from '../../../protocol/schema/00-produce.ts';
 import { fetchRequest, fetchResponse } from '../../../protocol/schema/01-fetch.ts';
 import { listOffsetsRequest, listOffsetsResponse } from '../../../protocol/schema/02-list-offsets.ts';
 import type { Decoded, Encodable, Message } from '../../../protocol/schema/table.ts';
 import { REMOTE_METADATA_TOPIC } from '../../common/config/system-topics.ts';
+import { produce } from '../../common/net/produce.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import type { MetadataImage, TopicImage } from '../metadata/image/image.ts';
@@ -42,11 +42,8 @@ export interface MetadataTopicPorts {
   ) => Promise<Decoded<Res>>;
 }
 
-const PRODUCE = [produceRequest, produceResponse] as const;
 const FETCH = [fetchRequest, fetchResponse] as const;
 const LIST_OFFSETS = [listOffsetsRequest, listOffsetsResponse] as const;
-/** Below the time-out of requests between brokers. */
-const PRODUCE_TIMEOUT_MS = 25_000;
 /** The records of one fetch are applied in one turn of the event loop. */
 const FETCH_BYTES = 64 * 1024;
 const READING = 'remote metadata reader';
@@ -126,10 +123,9 @@ export class MetadataTopic {
     const index = this.#indexOf(segment);
     const { topicId, leader } = this.#leaderOf(index);
     const batch = buildBatch([{ key: null, value: encodeRemoteRecord(record), timestamp }]);
-    const topicData = [{ name: REMOTE_METADATA_TOPIC, topicId, partitionData: [{ index, records: batch }] }];
-    const request = { acks: -1, timeoutMs: PRODUCE_TIMEOUT_MS, topicData };
-    const { responses } = await send(leader, PRODUCE, request, 'remote metadata writer');
-    check(responses[0]?.partitionResponses[0]?.errorCode, index);
+    const topic = { name: REMOTE_METADATA_TOPIC, topicId, partitionData: [{ index, records: batch }] };
+    const [response] = await produce((api, body) => send(leader, api, body, 'remote metadata writer'), topic);
+    check(response?.errorCode, index);
     await this.#catchUp(index);
   }
 

@@ -5,18 +5,15 @@
  */
 import { ErrorCode } from '../../../../protocol/errors.ts';
 import { buildBatch } from '../../../../protocol/records/builder.ts';
-import { produceRequest, produceResponse } from '../../../../protocol/schema/00-produce.ts';
 import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { throwIfFailed } from '../../../client/errors.ts';
 import { type FetchedPartition, Fetcher } from '../../../client/fetch.ts';
 import { toRecord } from '../../../client/messages.ts';
 import { groupByLeader } from '../../../client/offsets.ts';
+import { PRODUCE_BY_NAME_VERSION, produce } from '../../../common/net/produce.ts';
 import type { StoreRecord } from './records.ts';
 
-const PRODUCE = [produceRequest, produceResponse] as const;
-/** The last version that identifies topics by name. */
-const PRODUCE_VERSION = 12;
 const TIMEOUT_MS = 10_000;
 /** Controllers count producer ids from 0, and never get here. */
 const FIRST_PRODUCER_ID = 2 ** 52;
@@ -37,10 +34,12 @@ export async function appendAt(
     records.map((record) => toRecord(record, nowMs)),
     { producerId: FIRST_PRODUCER_ID + offset, producerEpoch: 0, baseSequence: 0 },
   );
-  const topicData = [{ name: place.topic, partitionData: [{ index: place.partition, records: batch }] }];
-  const body = { transactionalId: null, acks: -1, timeoutMs: TIMEOUT_MS, topicData };
-  const { responses } = await cluster.toLeader(leader, [place], PRODUCE, body, { maxVersion: PRODUCE_VERSION });
-  const response = responses[0]!.partitionResponses[0]!;
+  const responses = await produce(
+    (api, body) => cluster.toLeader(leader, [place], api, body, { maxVersion: PRODUCE_BY_NAME_VERSION }),
+    { name: place.topic, partitionData: [{ index: place.partition, records: batch }] },
+    { timeoutMs: TIMEOUT_MS },
+  );
+  const response = responses[0]!;
   // The other writer's batch has another number of records.
   if (response.errorCode === ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER) return false;
   if (response.errorCode !== ErrorCode.NONE) cluster.forgetLeader(place.topic, place.partition);

@@ -1,0 +1,21 @@
+import { produceRequest, produceResponse } from '../../../protocol/schema/00-produce.ts';
+import type { Decoded, Encodable } from '../../../protocol/schema/table.ts';
+
+const PRODUCE = [produceRequest, produceResponse] as const;
+/** The last version that identifies topics by name. Later versions need `topicId`. */
+export const PRODUCE_BY_NAME_VERSION = 12;
+
+type Request = Encodable<typeof produceRequest>;
+
+/**
+ * Sends one topic's batches in a Produce request, and returns the partition responses. The defaults suit internal topics:
+ * acks=all, and a timeout below that of requests between brokers.
+ */
+export async function produce(
+  send: (api: typeof PRODUCE, body: Request) => Promise<Decoded<typeof produceResponse>>,
+  topic: NonNullable<Request['topicData']>[number],
+  { transactionalId = null, acks = -1, timeoutMs = 25_000 }: Omit<Request, 'topicData'> = {},
+) {
+  const { responses } = await send(PRODUCE, { transactionalId, acks, timeoutMs, topicData: [topic] });
+  return responses.flatMap(({ partitionResponses }) => partitionResponses);
+}
