@@ -9,24 +9,7 @@ import { root } from './bootstrap.mjs';
 import { licensesOf, packagesOf } from './build/packages.mjs';
 
 /** All files together, as a browser gets them that knows only gzip. */
-const MAX_COMPRESSED_BYTES = 200_000;
-
-/**
- * Preact in place of React has a third of its size. It knows all that the console and Mantine use but `Activity`, with which
- * Mantine hides what is not needed. Here it is removed.
- */
-const react = `
-  export * from 'preact/compat';
-  export { default } from 'preact/compat';
-  export const Activity = ({ mode, children }) => (mode === 'hidden' ? null : children);`;
-
-const preact = {
-  name: 'preact',
-  setup(build) {
-    build.onResolve({ filter: /^react$/ }, () => ({ path: 'react', namespace: 'preact' }));
-    build.onLoad({ filter: /.*/, namespace: 'preact' }, () => ({ contents: react, resolveDir: root }));
-  },
-};
+const MAX_COMPRESSED_BYTES = 350_000;
 
 const settings = {
   absWorkingDir: root,
@@ -41,12 +24,6 @@ const settings = {
   target: 'es2022',
   jsx: 'automatic',
   loader: { '.svg': 'copy' },
-  plugins: [preact],
-  alias: {
-    'react-dom': 'preact/compat',
-    'react-dom/client': 'preact/compat/client',
-    'react/jsx-runtime': 'preact/jsx-runtime',
-  },
   define: { 'process.env.NODE_ENV': '"production"' },
   legalComments: 'none',
   metafile: true,

@@ -62,7 +62,7 @@ test('each package in the build has a permissive license, and its notice is ther
   const paths: string[] = JSON.parse(read('dist/.packages.json'));
   const packages = paths.map((path) => JSON.parse(read(`${path}/package.json`)));
   // Imported, needed by a library, inlined, and in the console.
-  expect(packages.map(({ name }) => name)).toEqual(expect.arrayContaining(['pino', 'avvio', 'crc-32', 'preact']));
+  expect(packages.map(({ name }) => name)).toEqual(expect.arrayContaining(['pino', 'avvio', 'crc-32', 'react']));
   for (const { name, version, license } of packages) {
     expect(license, name).toMatch(/^\(?(MIT|ISC|0BSD|BSD-[23]-Clause|Apache-2\.0|BlueOak-1\.0\.0|CC0-1\.0)( OR .*)?$/);
     expect(notices).toContain(`${name} ${version}\n`);

@@ -56,8 +56,7 @@ function checkLists(out) {
     JSON.parse(readFileSync(join(out, `${name}.cdx.json`), 'utf8')).components.map((component) => component.name),
   );
   // Bundled for the broker, bundled for the console, and installed.
-  for (const name of ['fastify', 'preact', 'snappy'])
-    assert.ok(ofPackage.includes(name) && ofFile.includes(name), name);
+  for (const name of ['fastify', 'react', 'snappy']) assert.ok(ofPackage.includes(name) && ofFile.includes(name), name);
   assert.ok(!ofPackage.includes('vitest'));
   assert.ok(ofFile.includes('node') && !ofFile.includes('@napi-rs/snappy-darwin-arm64'));
   assert.ok(ofImage.includes('libc6') && ofImage.includes('node'));
