@@ -1,7 +1,7 @@
 /** Samsa's log and compaction on one partition's directory, at a time that is told; and the batches to fill it with. */
 import { readFileSync } from 'node:fs';
 import { type BatchView, batches, type NewRecord, records } from '../../protocol/records/batch.ts';
-import { buildBatch, buildLegacy } from '../../protocol/records/builder.ts';
+import { buildBatch } from '../../protocol/records/builder.ts';
 import type { CompressionType } from '../../protocol/records/compression.ts';
 import { buildEndTxnMarker } from '../../protocol/records/control.ts';
 import { ZERO_UUID } from '../../protocol/wire/uuid-text.ts';
@@ -10,13 +10,14 @@ import { dirtyRange } from '../../src/broker/log/compaction/dirty-range.ts';
 import { jobErrors } from '../../src/broker/log/jobs.ts';
 import { Log } from '../../src/broker/log/log.ts';
 import { defaultLogConfig, type LogConfig } from '../../src/broker/log/log-config.ts';
-import { SimulatedClock } from '../../src/common/platform/clock.ts';
 import { NodeFileSystem } from '../../src/common/platform/files/node-file-system.ts';
 import { packageFile } from '../../src/common/platform/files/package-file.ts';
 import { silentLogger } from '../../src/common/platform/logging/logger.ts';
 import { type Random, seededRandom } from '../../src/common/platform/random.ts';
 import { InlineExecutor } from '../../src/common/platform/workers/executor.ts';
 import { WorkerExecutor } from '../../src/common/platform/workers/worker-executor.ts';
+import { buildLegacy } from '../../test/support/legacy-messages.ts';
+import { SimulatedClock } from '../../test/support/simulated-clock.ts';
 
 export interface Run {
   readonly directory: string;

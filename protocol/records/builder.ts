@@ -25,8 +25,6 @@ import {
 } from './record.ts';
 import { writeRecord } from './record-codec.ts';
 
-export { buildLegacy } from './legacy.ts';
-
 /**
  * The header fields and compression of a new batch.
  * @example buildBatch([], { baseOffset: 10, producerId: 7, producerEpoch: 0 });

@@ -11,10 +11,10 @@ import { PartitionReader } from '../../src/client/partition-reader.ts';
 import { Producer } from '../../src/client/producer.ts';
 import { ConnectionError } from '../../src/common/net/client-socket.ts';
 import { AdjustableClock } from '../../src/common/platform/adjustable-clock.ts';
-import { SimulatedClock } from '../../src/common/platform/clock.ts';
 import { systemRandom } from '../../src/common/platform/random.ts';
 import { startBroker } from '../../src/index.ts';
 import { TimerDrivenClock } from '../support/clocks.ts';
+import { SimulatedClock } from '../support/simulated-clock.ts';
 import { startTestBroker } from '../support/test-broker.ts';
 
 function clusterAt(port: number, properties: Record<string, string> = {}, open?: OpenBroker): Cluster {

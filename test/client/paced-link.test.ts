@@ -3,8 +3,8 @@ import type { BrokerLink } from '../../src/client/connection-pool.ts';
 import { ConnectionPool } from '../../src/client/connection-pool.ts';
 import { PacedLink } from '../../src/client/paced-link.ts';
 import { Throttles } from '../../src/client/throttles.ts';
-import { SimulatedClock } from '../../src/common/platform/clock.ts';
 import * as api from '../support/apis.ts';
+import { SimulatedClock } from '../support/simulated-clock.ts';
 
 it('a request that waits for its quota on a lost connection does not outlast the client', async () => {
   const clock = new SimulatedClock(0);

@@ -8,8 +8,8 @@ import { clientConfig } from '../../src/client/client-config.ts';
 import { Cluster } from '../../src/client/cluster.ts';
 import type { BrokerLink } from '../../src/client/connection-pool.ts';
 import { ShareSession } from '../../src/client/share/share-session.ts';
-import { SimulatedClock } from '../../src/common/platform/clock.ts';
 import { seededRandom } from '../../src/common/platform/random.ts';
+import { SimulatedClock } from '../support/simulated-clock.ts';
 
 const partition = { topic: 'jobs', topicId: 'id', partition: 0 };
 

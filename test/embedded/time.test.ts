@@ -1,7 +1,7 @@
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { AdjustableClock } from '../../src/common/platform/adjustable-clock.ts';
-import { SimulatedClock } from '../../src/common/platform/clock.ts';
 import { type EmbeddedBroker, startBroker } from '../../src/index.ts';
+import { SimulatedClock } from '../support/simulated-clock.ts';
 import { POLL_TIMEOUT_MS } from '../support/timeouts.ts';
 import { turnsOfTheLoop } from '../support/turns.ts';
 

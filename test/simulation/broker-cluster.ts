@@ -6,7 +6,6 @@ import { formatDirectories } from '../../src/broker/metadata/directories/format.
 import type { MetadataImage } from '../../src/broker/metadata/image/image.ts';
 import { NEW_CLUSTER_VERSION } from '../../src/broker/metadata/releases.ts';
 import { Broker } from '../../src/broker/node/broker.ts';
-import { SimulatedStore } from '../../src/broker/tier/stores/simulated-store.ts';
 import { Tier } from '../../src/broker/tier/tier.ts';
 import { clientConfig } from '../../src/client/client-config.ts';
 import { Cluster } from '../../src/client/cluster.ts';
@@ -14,10 +13,11 @@ import { MemoryFileSystem } from '../../src/common/platform/files/memory-file-sy
 import { silentLogger } from '../../src/common/platform/logging/logger.ts';
 import { seededRandom } from '../../src/common/platform/random.ts';
 import type { SimulatedMachine } from '../../src/common/platform/simulation/simulated-machine.ts';
-import { VirtualTime } from '../../src/common/platform/simulation/virtual-time.ts';
 import { InlineExecutor } from '../../src/common/platform/workers/executor.ts';
 import * as api from '../support/apis.ts';
 import { CLUSTER_ID, LISTENER, voter } from '../support/quorum-node.ts';
+import { SimulatedStore } from '../support/simulated-store.ts';
+import { VirtualTime } from '../support/virtual-time.ts';
 import { World } from './world.ts';
 
 /** The machine of the clients. */

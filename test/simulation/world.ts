@@ -8,8 +8,8 @@ import type { MemoryFileSystem } from '../../src/common/platform/files/memory-fi
 import { type Random, seededRandom } from '../../src/common/platform/random.ts';
 import { type ProcessPorts, SimulatedMachine } from '../../src/common/platform/simulation/simulated-machine.ts';
 import { SimulatedNetwork } from '../../src/common/platform/simulation/simulated-network.ts';
-import { VirtualTime } from '../../src/common/platform/simulation/virtual-time.ts';
 import { Violation } from '../broker/raft/simulation/safety.ts';
+import { VirtualTime } from '../support/virtual-time.ts';
 
 /** What a machine runs whenever it starts. Rejects when it cannot go on. */
 export type Program = (ports: ProcessPorts) => Promise<void>;

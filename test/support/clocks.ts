@@ -1,5 +1,6 @@
 /** Clocks for tests that use real sockets or files, and so cannot advance a `SimulatedClock` at every step. */
-import { SimulatedClock, SystemClock, type Timer } from '../../src/common/platform/clock.ts';
+import { SystemClock, type Timer } from '../../src/common/platform/clock.ts';
+import { SimulatedClock } from './simulated-clock.ts';
 
 /** Time moves only with `advance`, but timers without a delay fire by themselves. So a broker works, and no timeout expires. */
 export class StoppedClock extends SimulatedClock {

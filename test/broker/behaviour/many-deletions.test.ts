@@ -5,11 +5,11 @@ import { loadBrokerConfig } from '../../../src/broker/config/load-broker-config.
 import { LogManager } from '../../../src/broker/log/directories/log-manager.ts';
 import { defaultLogConfig } from '../../../src/broker/log/log-config.ts';
 import { Broker } from '../../../src/broker/node/broker.ts';
-import { SimulatedClock } from '../../../src/common/platform/clock.ts';
 import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
 import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
 import * as api from '../../support/apis.ts';
 import { RawClient } from '../../support/raw-client.ts';
+import { SimulatedClock } from '../../support/simulated-clock.ts';
 import { append, batch, NOW, TOPIC_ID } from '../log/fixture.ts';
 
 const TOPICS = Array.from({ length: 100 }, (_, i) => `deleted-${i}`);

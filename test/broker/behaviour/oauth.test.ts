@@ -12,7 +12,7 @@ import { TokenLogins } from '../../../src/broker/security/sasl/token-logins.ts';
 import { BrokerConnection } from '../../../src/client/broker-connection.ts';
 import { clientConfig } from '../../../src/client/client-config.ts';
 import { AdjustableClock } from '../../../src/common/platform/adjustable-clock.ts';
-import { SimulatedClock, SystemClock } from '../../../src/common/platform/clock.ts';
+import { SystemClock } from '../../../src/common/platform/clock.ts';
 import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
 import { readUrl } from '../../../src/common/platform/network/web.ts';
 import { systemRandom } from '../../../src/common/platform/random.ts';
@@ -28,6 +28,7 @@ import {
   signingKey,
   startIdentityProvider,
 } from '../../support/identity-provider.ts';
+import { SimulatedClock } from '../../support/simulated-clock.ts';
 import { startTestBroker, type TestBroker } from '../../support/test-broker.ts';
 import { NEVER_MS } from '../../support/timeouts.ts';
 

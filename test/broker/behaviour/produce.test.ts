@@ -1,8 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { batches } from '../../../protocol/records/batch.ts';
-import { type BatchOptions, buildBatch, buildLegacy } from '../../../protocol/records/builder.ts';
+import { type BatchOptions, buildBatch } from '../../../protocol/records/builder.ts';
 import * as api from '../../support/apis.ts';
+import { buildLegacy } from '../../support/legacy-messages.ts';
 import { encodeFrame, type RawClient } from '../../support/raw-client.ts';
 import { startTestBroker } from '../../support/test-broker.ts';
 import { NEVER_MS } from '../../support/timeouts.ts';

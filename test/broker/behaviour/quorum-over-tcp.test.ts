@@ -5,11 +5,11 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import type { Voters } from '../../../src/broker/raft/logged-batch.ts';
 import { defaultRaftConfig } from '../../../src/broker/raft/raft-config.ts';
-import { SimulatedClock } from '../../../src/common/platform/clock.ts';
 import { NodeFileSystem } from '../../../src/common/platform/files/node-file-system.ts';
 import { nodeNetwork } from '../../../src/common/platform/network/node-network.ts';
 import { systemRandom } from '../../../src/common/platform/random.ts';
 import { QuorumNode, quorumNetwork, voter } from '../../support/quorum-node.ts';
+import { SimulatedClock } from '../../support/simulated-clock.ts';
 
 /** It moves only while a test waits for an election, so a slow disk or CPU cannot cause another one. */
 const clock = new SimulatedClock();

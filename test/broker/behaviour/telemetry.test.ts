@@ -4,11 +4,11 @@ import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { configKey, emptyImage, type MetadataImage, makeImage } from '../../../src/broker/metadata/image/image.ts';
 import { ClientMetrics } from '../../../src/broker/node/metrics/client-metrics.ts';
-import { SimulatedClock } from '../../../src/common/platform/clock.ts';
 import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
 import { seededRandom } from '../../../src/common/platform/random.ts';
 import * as api from '../../support/apis.ts';
 import { matchJava } from '../../support/patterns.ts';
+import { SimulatedClock } from '../../support/simulated-clock.ts';
 import { startTestBroker } from '../../support/test-broker.ts';
 
 const ZERO = 'AAAAAAAAAAAAAAAAAAAAAA';

@@ -2,7 +2,7 @@ import { crc32 } from 'node:zlib';
 import { describe, expect, it, vi } from 'vitest';
 import { BatchView } from '../../../protocol/records/batch.ts';
 import { DiskWrites } from '../../../src/broker/log/appends/disk-writes.ts';
-import { SimulatedClock } from '../../../src/common/platform/clock.ts';
+import { SimulatedClock } from '../../support/simulated-clock.ts';
 import { append, batch, DIRECTORY, marker, NOW, openLog, produced, readAll, values } from './fixture.ts';
 
 const ALL = { maxBytes: 1024 ** 2, minOneMessage: true, isolation: 'logEnd' } as const;

@@ -2,10 +2,10 @@ import { describe, expect, it } from 'vitest';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import { LogManager } from '../../../src/broker/log/directories/log-manager.ts';
 import { defaultLogConfig, type LogConfig } from '../../../src/broker/log/log-config.ts';
-import { SimulatedClock } from '../../../src/common/platform/clock.ts';
 import { type FileOperation, MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
 import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
 import { seededRandom } from '../../../src/common/platform/random.ts';
+import { SimulatedClock } from '../../support/simulated-clock.ts';
 import { NOW } from './fixture.ts';
 
 const TOPIC_ID = 'AAAAAAAAAAAAAAAAAAAAAQ';

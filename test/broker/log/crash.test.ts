@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { LogManager } from '../../../src/broker/log/directories/log-manager.ts';
 import { defaultLogConfig } from '../../../src/broker/log/log-config.ts';
-import { SimulatedClock } from '../../../src/common/platform/clock.ts';
 import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
 import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
 import { seededRandom } from '../../../src/common/platform/random.ts';
 import { seeds } from '../../support/long.ts';
+import { SimulatedClock } from '../../support/simulated-clock.ts';
 import { append, NOW, produced, readAll, TOPIC_ID } from './fixture.ts';
 
 const TP = { topic: 'orders', partition: 0 };

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { DiskSpace } from '../../../src/broker/log/directories/disk-space.ts';
-import { SimulatedClock } from '../../../src/common/platform/clock.ts';
 import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
 import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
+import { SimulatedClock } from '../../support/simulated-clock.ts';
 
 const MIB = 1024 * 1024;
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { DiskWrites } from '../../../src/broker/log/appends/disk-writes.ts';
-import { SimulatedClock } from '../../../src/common/platform/clock.ts';
+import { SimulatedClock } from '../../support/simulated-clock.ts';
 
 const MB = 1_000_000;
 

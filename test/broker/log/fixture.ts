@@ -4,10 +4,10 @@ import { type BatchOptions, buildBatch } from '../../../protocol/records/builder
 import { buildEndTxnMarker } from '../../../protocol/records/control.ts';
 import { type AppendOrigin, type Isolation, Log, type LogOptions } from '../../../src/broker/log/log.ts';
 import { defaultLogConfig, type LogConfig } from '../../../src/broker/log/log-config.ts';
-import { SimulatedClock } from '../../../src/common/platform/clock.ts';
 import type { FileSystem } from '../../../src/common/platform/files/file-system.ts';
 import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
 import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
+import { SimulatedClock } from '../../support/simulated-clock.ts';
 
 export const TOPIC_ID = '7FPpPkkETgKu4FkSwtEJ3g';
 export const DIRECTORY = '/data/orders-0';

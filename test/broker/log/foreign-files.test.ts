@@ -5,10 +5,10 @@ import { LogManager } from '../../../src/broker/log/directories/log-manager.ts';
 import type { LogManagerOptions } from '../../../src/broker/log/directories/log-manager-options.ts';
 import { defaultLogConfig } from '../../../src/broker/log/log-config.ts';
 import { SnapshotFiles } from '../../../src/broker/raft/snapshot-store.ts';
-import { SimulatedClock } from '../../../src/common/platform/clock.ts';
 import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
 import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
 import { systemRandom } from '../../../src/common/platform/random.ts';
+import { SimulatedClock } from '../../support/simulated-clock.ts';
 import { append, batch, TOPIC_ID } from './fixture.ts';
 
 const ORDERS = { topic: 'orders', partition: 0 };

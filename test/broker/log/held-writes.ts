@@ -1,8 +1,8 @@
 import { EventEmitter, once } from 'node:events';
 import { DiskWrites } from '../../../src/broker/log/appends/disk-writes.ts';
-import { SimulatedClock } from '../../../src/common/platform/clock.ts';
 import type { File } from '../../../src/common/platform/files/file-system.ts';
 import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
+import { SimulatedClock } from '../../support/simulated-clock.ts';
 
 type Operation = 'write' | 'sync' | 'read';
 

@@ -2,9 +2,9 @@ import { describe, expect, it, vi } from 'vitest';
 import type { KafkaError } from '../../../protocol/errors.ts';
 import { LogManager, type LogManagerOptions } from '../../../src/broker/log/directories/log-manager.ts';
 import { defaultLogConfig } from '../../../src/broker/log/log-config.ts';
-import { SimulatedClock } from '../../../src/common/platform/clock.ts';
 import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
 import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
+import { SimulatedClock } from '../../support/simulated-clock.ts';
 import { append, batch, NOW, readAll, TOPIC_ID, values, withoutChecksum } from './fixture.ts';
 
 const OTHER_ID = '55dNGOzVT6ijysFoMnMvDQ';

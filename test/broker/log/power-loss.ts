@@ -10,10 +10,10 @@ import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import { LogManager } from '../../../src/broker/log/directories/log-manager.ts';
 import type { Log } from '../../../src/broker/log/log.ts';
 import { defaultLogConfig, type LogConfig } from '../../../src/broker/log/log-config.ts';
-import { SimulatedClock } from '../../../src/common/platform/clock.ts';
 import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
 import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
 import { seededRandom } from '../../../src/common/platform/random.ts';
+import { SimulatedClock } from '../../support/simulated-clock.ts';
 import { NOW } from './fixture.ts';
 
 const DIRS = ['/data-a', '/data-b'];

@@ -9,9 +9,9 @@ import { OffsetIndex } from '../../../src/broker/log/segments/offset-index.ts';
 import { OpenFiles } from '../../../src/broker/log/segments/open-files.ts';
 import { TimeIndex } from '../../../src/broker/log/segments/time-index.ts';
 import { TailBudget } from '../../../src/broker/log/tail-cache.ts';
-import { SimulatedClock } from '../../../src/common/platform/clock.ts';
 import { NodeFileSystem } from '../../../src/common/platform/files/node-file-system.ts';
 import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
+import { SimulatedClock } from '../../support/simulated-clock.ts';
 import { append, batch, DIRECTORY, NOW, openLog, readAll, TOPIC_ID } from './fixture.ts';
 
 const BATCHES = 1500;

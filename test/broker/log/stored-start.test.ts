@@ -3,9 +3,9 @@ import { expect, it } from 'vitest';
 import { encodeProducerSnapshot } from '../../../src/broker/log/appends/producer-snapshot.ts';
 import { LogManager } from '../../../src/broker/log/directories/log-manager.ts';
 import { defaultLogConfig } from '../../../src/broker/log/log-config.ts';
-import { SimulatedClock } from '../../../src/common/platform/clock.ts';
 import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
 import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
+import { SimulatedClock } from '../../support/simulated-clock.ts';
 import { append, batch, NOW, readAll, TOPIC_ID } from './fixture.ts';
 
 const ORDERS = { topic: 'orders', partition: 0 };

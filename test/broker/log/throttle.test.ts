@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { Throttle } from '../../../src/broker/log/throttle.ts';
-import { SimulatedClock } from '../../../src/common/platform/clock.ts';
+import { SimulatedClock } from '../../support/simulated-clock.ts';
 
 /** Sends pieces one after the other, waiting as it is told. */
 async function send(throttle: Throttle, clock: SimulatedClock, pieces: number): Promise<void> {

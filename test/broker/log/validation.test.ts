@@ -1,8 +1,9 @@
 import { gzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
 import { BATCH_HEADER_BYTES, BatchView, batches } from '../../../protocol/records/batch.ts';
-import { buildBatch, buildLegacy } from '../../../protocol/records/builder.ts';
+import { buildBatch } from '../../../protocol/records/builder.ts';
 import type { Log } from '../../../src/broker/log/log.ts';
+import { buildLegacy } from '../../support/legacy-messages.ts';
 import { append, batch, marker, NOW, openLog, produced } from './fixture.ts';
 
 const COUNT_AT = 57;

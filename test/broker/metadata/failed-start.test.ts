@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
 import type { MetadataNodeOptions } from '../../../src/broker/metadata/metadata-node.ts';
 import { defaultSnapshotConfig } from '../../../src/broker/metadata/snapshot-generator.ts';
-import { SimulatedClock } from '../../../src/common/platform/clock.ts';
 import { type Fault, MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
 import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
 import { seededRandom } from '../../../src/common/platform/random.ts';
+import { SimulatedClock } from '../../support/simulated-clock.ts';
 import { config, startLife, startNode } from './test-node.ts';
 
 const DIRECTORY = '/data/__cluster_metadata-0';

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import type { MetadataNode, MetadataNodeOptions } from '../../../src/broker/metadata/metadata-node.ts';
-import { SimulatedClock } from '../../../src/common/platform/clock.ts';
 import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
 import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
 import { seededRandom } from '../../../src/common/platform/random.ts';
 import { requestsTo } from '../../support/controller.ts';
 import { seeds } from '../../support/long.ts';
+import { SimulatedClock } from '../../support/simulated-clock.ts';
 import { config, startLife, startNode } from './test-node.ts';
 
 const LIVES = 6;

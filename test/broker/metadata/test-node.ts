@@ -6,11 +6,11 @@ import { KafkaError } from '../../../protocol/errors.ts';
 import { BrokerLifecycle } from '../../../src/broker/metadata/broker-lifecycle.ts';
 import type { ControllerConfig } from '../../../src/broker/metadata/controller-config.ts';
 import { MetadataNode, type MetadataNodeOptions } from '../../../src/broker/metadata/metadata-node.ts';
-import { SimulatedClock } from '../../../src/common/platform/clock.ts';
 import { NodeFileSystem } from '../../../src/common/platform/files/node-file-system.ts';
 import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
 import { seededRandom } from '../../../src/common/platform/random.ts';
 import { type FakeDisk, FakeRaftLog } from '../../support/fake-raft-log.ts';
+import { SimulatedClock } from '../../support/simulated-clock.ts';
 
 export const config: ControllerConfig = {
   nodeId: 1,

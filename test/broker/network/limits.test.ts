@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { READ_BYTES } from '../../../src/broker/network/request-memory.ts';
-import { SimulatedClock } from '../../../src/common/platform/clock.ts';
+import { SimulatedClock } from '../../support/simulated-clock.ts';
 import { echo, framed, HeldRequests, NotedPool, plaintext, startServer, TestClient } from './support.ts';
 
 /** Long enough for every other connection to be served many times: what can happen, has happened. */

@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { connect as connectTls } from 'node:tls';
 import { promisify } from 'node:util';
 import { describe, expect, it, test } from 'vitest';
-import { SimulatedClock } from '../../../src/common/platform/clock.ts';
+import { SimulatedClock } from '../../support/simulated-clock.ts';
 import { plaintext, startServer, TestClient } from './support.ts';
 
 const HTTP = 'an HTTP client connected to the Kafka listener PLAINTEXT. HTTP is on http://localhost:8082.';

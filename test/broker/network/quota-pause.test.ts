@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import type { FrameHandler } from '../../../src/common/net/connection.ts';
 import type { NetLimits } from '../../../src/common/net/limits.ts';
-import { SimulatedClock } from '../../../src/common/platform/clock.ts';
+import { SimulatedClock } from '../../support/simulated-clock.ts';
 import { framed, HeldRequests, startServer, TestClient, type TestServer } from './support.ts';
 
 interface Fixture extends TestServer {

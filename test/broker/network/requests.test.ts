@@ -2,8 +2,8 @@ import { Socket } from 'node:net';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { SyncPromise } from '../../../src/common/async/sync-promise.ts';
 import type { FrameHandler } from '../../../src/common/net/connection.ts';
-import { SimulatedClock } from '../../../src/common/platform/clock.ts';
 import { seededRandom } from '../../../src/common/platform/random.ts';
+import { SimulatedClock } from '../../support/simulated-clock.ts';
 import { echo, framed, HeldRequests, startServer, TestClient } from './support.ts';
 
 describe('requests', () => {

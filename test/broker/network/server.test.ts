@@ -1,7 +1,7 @@
 import { createServer } from 'node:net';
 import { describe, expect, test } from 'vitest';
 import { freePort } from '../../../compat-tests/support/ports.mjs';
-import { SimulatedClock } from '../../../src/common/platform/clock.ts';
+import { SimulatedClock } from '../../support/simulated-clock.ts';
 import { echo, framed, HeldRequests, plaintext, startServer, TestClient } from './support.ts';
 
 describe('listeners', () => {

@@ -3,9 +3,9 @@ import { type AddressInfo, connect as connectTcp, createServer, type Socket } fr
 import { type ConnectionOptions, connect, type TLSSocket } from 'node:tls';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import type { ListenerConfig } from '../../../src/common/net/connection.ts';
-import { SimulatedClock } from '../../../src/common/platform/clock.ts';
 import { seededRandom } from '../../../src/common/platform/random.ts';
 import { authority } from '../../support/certificates.ts';
+import { SimulatedClock } from '../../support/simulated-clock.ts';
 import { echo, framed, plaintext, startServer, TestClient } from './support.ts';
 
 const { cert, key } = authority().issue({ CN: 'broker' });

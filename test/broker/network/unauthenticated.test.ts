@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { FrameHandler, ListenerConfig } from '../../../src/common/net/connection.ts';
-import { SimulatedClock } from '../../../src/common/platform/clock.ts';
+import { SimulatedClock } from '../../support/simulated-clock.ts';
 import { framed, plaintext, startServer, TestClient } from './support.ts';
 
 const MIB = 1024 * 1024;

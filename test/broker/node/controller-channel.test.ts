@@ -6,7 +6,7 @@ import { ControllerChannel } from '../../../src/broker/node/controller/controlle
 import { NodeClient } from '../../../src/broker/node/peers/node-client.ts';
 import type { BrokerLink } from '../../../src/client/connection-pool.ts';
 import { ConnectionError } from '../../../src/common/net/client-socket.ts';
-import { VirtualTime } from '../../../src/common/platform/simulation/virtual-time.ts';
+import { VirtualTime } from '../../support/virtual-time.ts';
 
 const SESSION_MS = 9000;
 const NEVER = new Promise<never>(() => {});

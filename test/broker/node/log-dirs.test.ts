@@ -3,8 +3,8 @@ import type { LogManager } from '../../../src/broker/log/directories/log-manager
 import { emptyImage } from '../../../src/broker/metadata/image/image.ts';
 import { LogDirs, LogDirsFailedError, usableLogDirs } from '../../../src/broker/node/log-dirs.ts';
 import type { ReplicaManager } from '../../../src/broker/replication/replica-manager.ts';
-import { SimulatedClock } from '../../../src/common/platform/clock.ts';
 import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
+import { SimulatedClock } from '../../support/simulated-clock.ts';
 
 const TIMEOUT_MS = 30_000;
 

@@ -4,8 +4,8 @@ import { ZERO_UUID } from '../../../protocol/wire/uuid-text.ts';
 import { FOLLOWERS } from '../../../src/broker/replication/fetch-memory.ts';
 import { FetchSessionCache } from '../../../src/broker/replication/fetch-session.ts';
 import type { FetchPartition, FetchPartitionOutcome } from '../../../src/broker/replication/partition-read.ts';
-import { SimulatedClock } from '../../../src/common/platform/clock.ts';
 import { seededRandom } from '../../../src/common/platform/random.ts';
+import { SimulatedClock } from '../../support/simulated-clock.ts';
 
 const QUIET: FetchPartitionOutcome = {
   errorCode: 0,

@@ -4,8 +4,8 @@ import { describe, expect, it } from 'vitest';
 import { type ErrorName, KafkaError } from '../../../protocol/errors.ts';
 import type { AlteredTopic, PartitionAlterations } from '../../../src/broker/metadata/control/alter-partition.ts';
 import { IsrChanges } from '../../../src/broker/replication/isr-changes.ts';
-import { SimulatedClock } from '../../../src/common/platform/clock.ts';
 import { linesLogger } from '../../support/lines-logger.ts';
+import { SimulatedClock } from '../../support/simulated-clock.ts';
 
 const TOPIC = '7FPpPkkETgKu4FkSwtEJ3g';
 

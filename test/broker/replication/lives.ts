@@ -4,10 +4,10 @@ import type { Log } from '../../../src/broker/log/log.ts';
 import { defaultLogConfig } from '../../../src/broker/log/log-config.ts';
 import { LogDirMoves } from '../../../src/broker/replication/log-dir-moves.ts';
 import type { ReplicaManager } from '../../../src/broker/replication/replica-manager.ts';
-import { SimulatedClock } from '../../../src/common/platform/clock.ts';
 import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
 import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
 import { seededRandom } from '../../../src/common/platform/random.ts';
+import { SimulatedClock } from '../../support/simulated-clock.ts';
 import { append, batch, NOW, readAll, TOPIC_ID } from '../log/fixture.ts';
 
 export const ORDERS = { topic: 'orders', partition: 0 };

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { ParkedRequests } from '../../../src/broker/replication/parked-requests.ts';
-import { SimulatedClock } from '../../../src/common/platform/clock.ts';
+import { SimulatedClock } from '../../support/simulated-clock.ts';
 
 function parked(clock = new SimulatedClock()) {
   const requests = new ParkedRequests(clock);

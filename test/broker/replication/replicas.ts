@@ -12,8 +12,8 @@ import type { FetchPartition, PartitionRead } from '../../../src/broker/replicat
 import { ReplicationThrottle } from '../../../src/broker/replication/replication-throttle.ts';
 import { Traffic } from '../../../src/broker/replication/traffic.ts';
 import { BufferPool } from '../../../src/common/collections/buffer-pool.ts';
-import { SimulatedClock } from '../../../src/common/platform/clock.ts';
 import { type Logger, silentLogger } from '../../../src/common/platform/logging/logger.ts';
+import { SimulatedClock } from '../../support/simulated-clock.ts';
 import { batch, openLog, TOPIC_ID } from '../log/fixture.ts';
 
 export const MAX_LAG_MS = 30_000;

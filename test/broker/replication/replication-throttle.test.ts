@@ -1,7 +1,7 @@
 /** The rules of Apache Kafka's `ReplicationQuotaManager`, and of `ReplicaManager.shouldLeaderThrottle`. */
 import { expect, it } from 'vitest';
 import { SyncPromise } from '../../../src/common/async/sync-promise.ts';
-import { SimulatedClock } from '../../../src/common/platform/clock.ts';
+import { SimulatedClock } from '../../support/simulated-clock.ts';
 import { Replicas, throttle } from './replicas.ts';
 
 const ONLY_LEADER = { throttledReplicas: { leader: ['0:1'], follower: [] } };

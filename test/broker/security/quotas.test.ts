@@ -2,9 +2,9 @@
 import { describe, expect, it } from 'vitest';
 import { type ClientQuotas, quotaKey } from '../../../src/broker/metadata/image/client-quotas.ts';
 import { Quotas } from '../../../src/broker/security/quotas/quotas.ts';
-import { SimulatedClock } from '../../../src/common/platform/clock.ts';
 import { ANONYMOUS } from '../../../src/common/security/principal.ts';
 import { linesLogger } from '../../support/lines-logger.ts';
+import { SimulatedClock } from '../../support/simulated-clock.ts';
 
 type Entity = Readonly<Record<string, string | null>>;
 

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { loadBrokerConfig } from '../../../src/broker/config/load-broker-config.ts';
 import { Rounds } from '../../../src/broker/tier/rounds.ts';
 import { seededRandom } from '../../../src/common/platform/random.ts';
-import { VirtualTime } from '../../../src/common/platform/simulation/virtual-time.ts';
+import { VirtualTime } from '../../support/virtual-time.ts';
 
 test('a round that finds more work is followed at once, also after a failure, but a failed one waits', async () => {
   const clock = new VirtualTime();

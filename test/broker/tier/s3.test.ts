@@ -4,8 +4,8 @@ import { text } from 'node:stream/consumers';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import type { StorePorts, StoreSettings } from '../../../src/broker/tier/stores/open-store.ts';
 import { bytesSource } from '../../../src/broker/tier/stores/store.ts';
-import { SimulatedClock } from '../../../src/common/platform/clock.ts';
 import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
+import { SimulatedClock } from '../../support/simulated-clock.ts';
 import { fakeS3, listen, open, type Serve } from './fake-s3.ts';
 
 async function serve(handler: Serve): Promise<string> {

@@ -1,14 +1,14 @@
 /** What every store promises. With `S3_ENDPOINT`, a real server replaces the fake one, as in `compat-tests/tiered-storage/`. */
 import { pathToFileURL } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { SimulatedStore } from '../../../src/broker/tier/stores/simulated-store.ts';
 import { bytesSource, type Source, type Store } from '../../../src/broker/tier/stores/store.ts';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
 import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
 import { NodeFileSystem } from '../../../src/common/platform/files/node-file-system.ts';
 import { temporaryDirectory } from '../../../src/common/platform/files/temporary-directory.ts';
 import { seededRandom } from '../../../src/common/platform/random.ts';
-import { VirtualTime } from '../../../src/common/platform/simulation/virtual-time.ts';
+import { SimulatedStore } from '../../support/simulated-store.ts';
+import { VirtualTime } from '../../support/virtual-time.ts';
 import { fakeS3, listen, open } from './fake-s3.ts';
 
 const MIB = 1024 ** 2;

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { ExitCode } from '../../../src/cli/exit-code.ts';
 import { type End, type NodeProcess, Supervisor } from '../../../src/cli/nodes/supervisor.ts';
-import { SimulatedClock } from '../../../src/common/platform/clock.ts';
 import type { Logger } from '../../../src/common/platform/logging/logger.ts';
 import { nextTurn } from '../../../src/common/platform/real-time.ts';
+import { SimulatedClock } from '../../support/simulated-clock.ts';
 
 /** A process that ends when the test says so. */
 class FakeProcess implements NodeProcess {

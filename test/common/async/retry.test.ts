@@ -2,7 +2,7 @@ import { getEventListeners } from 'node:events';
 import { expect, test } from 'vitest';
 import { exponentialBackoff, retry } from '../../../src/common/async/retry.ts';
 import { sleep, waitAtMost } from '../../../src/common/async/sleep.ts';
-import { SimulatedClock } from '../../../src/common/platform/clock.ts';
+import { SimulatedClock } from '../../support/simulated-clock.ts';
 
 /** When and how a promise ends within a second. */
 async function outcome(clock: SimulatedClock, promise: Promise<unknown>) {

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { Scheduler } from '../../../src/common/async/scheduler.ts';
-import { SimulatedClock, SystemClock } from '../../../src/common/platform/clock.ts';
+import { SystemClock } from '../../../src/common/platform/clock.ts';
+import { SimulatedClock } from '../../support/simulated-clock.ts';
 
 it('one part of long work runs in each turn of the event loop, in the order of the waits', async () => {
   const scheduler = new Scheduler(new SystemClock());

@@ -1,7 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { TimerHeap } from '../../../src/common/collections/timer-heap.ts';
-import { type Clock, SimulatedClock, SystemClock, type Timer } from '../../../src/common/platform/clock.ts';
+import { type Clock, SystemClock, type Timer } from '../../../src/common/platform/clock.ts';
+import { SimulatedClock } from '../../support/simulated-clock.ts';
 
 /** A clock that says how many of its timers are set. */
 class CountedClock extends SimulatedClock {

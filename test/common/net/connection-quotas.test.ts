@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import type { ListenerConfig } from '../../../src/common/net/connection.ts';
 import { ConnectionQuotas } from '../../../src/common/net/connection-quotas.ts';
 import { type ConnectionLimits, defaultNetLimits } from '../../../src/common/net/limits.ts';
-import { SimulatedClock } from '../../../src/common/platform/clock.ts';
+import { SimulatedClock } from '../../support/simulated-clock.ts';
 
 const clients: ListenerConfig = { name: 'CLIENTS', host: null, port: 0, securityProtocol: 'PLAINTEXT' };
 const others: ListenerConfig = { ...clients, name: 'OTHERS' };

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { SimulatedClock } from '../../../src/common/platform/clock.ts';
 import { PacedClock } from '../../../src/common/platform/paced-clock.ts';
+import { SimulatedClock } from '../../support/simulated-clock.ts';
 
 /** Time passes during `block`, but no timer fires. */
 class BlockedClock extends SimulatedClock {

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { SimulatedClock } from '../../../src/common/platform/clock.ts';
 import { RepeatedWarnings } from '../../../src/common/platform/logging/repeated-warnings.ts';
+import { SimulatedClock } from '../../support/simulated-clock.ts';
 
 it('warns of each subject once a minute, and says how many warnings it left out', () => {
   const clock = new SimulatedClock();

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import type { Socket } from '../../../src/common/platform/network/network.ts';
 import { seededRandom } from '../../../src/common/platform/random.ts';
 import { SimulatedNetwork } from '../../../src/common/platform/simulation/simulated-network.ts';
-import { VirtualTime } from '../../../src/common/platform/simulation/virtual-time.ts';
+import { VirtualTime } from '../../support/virtual-time.ts';
 
 /** Two hosts, one of which echoes what it gets on port 9092, and a connection between them. */
 async function world() {

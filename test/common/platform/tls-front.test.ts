@@ -2,10 +2,10 @@ import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import { connect } from 'node:tls';
 import { expect, onTestFinished, test } from 'vitest';
-import { SimulatedClock } from '../../../src/common/platform/clock.ts';
 import type { ListenerTls } from '../../../src/common/platform/network/tls-front.ts';
 import { TlsFront } from '../../../src/common/platform/network/tls-front.ts';
 import { authority } from '../../support/certificates.ts';
+import { SimulatedClock } from '../../support/simulated-clock.ts';
 
 const { cert, key } = authority().issue({ CN: 'broker' });
 const tls: ListenerTls = { cert, key, minVersion: 'TLSv1.2', maxVersion: 'TLSv1.3', clientAuth: 'none' };

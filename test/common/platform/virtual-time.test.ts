@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { VirtualTime } from '../../../src/common/platform/simulation/virtual-time.ts';
+import { VirtualTime } from '../../support/virtual-time.ts';
 
 it('ends a simulation whose time stands still', async () => {
   const time = new VirtualTime();

@@ -1,9 +1,10 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { BATCH_HEADER_BYTES, BatchView, batches, type NewRecord, records } from '../../../protocol/records/batch.ts';
-import { buildBatch, buildLegacy } from '../../../protocol/records/builder.ts';
+import { buildBatch } from '../../../protocol/records/builder.ts';
 import type { CompressionType } from '../../../protocol/records/compression.ts';
 import { crc32c } from '../../../protocol/records/crc32c.ts';
+import { buildLegacy } from '../../support/legacy-messages.ts';
 
 const CODECS: readonly CompressionType[] = ['none', 'gzip', 'snappy', 'lz4', 'zstd'];
 const LEGACY_CODECS: readonly CompressionType[] = ['none', 'gzip', 'snappy', 'lz4'];

@@ -2,7 +2,8 @@ import { readFileSync } from 'node:fs';
 import { gunzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
 import { type BatchView, batches, type Record, records } from '../../../protocol/records/batch.ts';
-import { buildBatch, buildLegacy } from '../../../protocol/records/builder.ts';
+import { buildBatch } from '../../../protocol/records/builder.ts';
+import { buildLegacy } from '../../support/legacy-messages.ts';
 
 interface GoldenBatch {
   readonly magic: number;

@@ -3,8 +3,8 @@ import { describe, expect, test } from 'vitest';
 import type { FetchedPartition, FetchOptions } from '../../../src/client/fetch.ts';
 import type { ConsumedMessage } from '../../../src/client/messages.ts';
 import { Scheduler } from '../../../src/common/async/scheduler.ts';
-import { SimulatedClock } from '../../../src/common/platform/clock.ts';
 import { NewestReader } from '../../../src/services/http/newest-reader.ts';
+import { SimulatedClock } from '../../support/simulated-clock.ts';
 
 interface Batch {
   /** How many offsets before it have no record any more. */

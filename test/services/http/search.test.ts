@@ -1,10 +1,10 @@
 import { expect, test, vi } from 'vitest';
 import type { ConsumedMessage } from '../../../src/client/messages.ts';
 import { Scheduler } from '../../../src/common/async/scheduler.ts';
-import { SimulatedClock } from '../../../src/common/platform/clock.ts';
 import { InlineSandbox, SandboxError } from '../../../src/common/platform/workers/sandbox.ts';
 import { search } from '../../../src/services/http/search/search.ts';
 import type { MessageReader } from '../../../src/services/http/topic-reader.ts';
+import { SimulatedClock } from '../../support/simulated-clock.ts';
 
 /** Endless messages, all in the same memory. Each read takes `readMs`. */
 class EndlessReader implements MessageReader {

@@ -4,8 +4,8 @@ import { EARLIEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import { tierFindings } from '../../../src/admin/tiers.ts';
-import type { StoreFaults } from '../../../src/broker/tier/stores/simulated-store.ts';
 import * as api from '../../support/apis.ts';
+import type { StoreFaults } from '../../support/simulated-store.ts';
 import { MINUTE_MS, TIER_SETTINGS, TieredCluster, TOPIC } from './tiered-cluster.ts';
 
 const HOUR_MS = 60 * MINUTE_MS;

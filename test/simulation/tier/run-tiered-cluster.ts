@@ -2,9 +2,9 @@
 import { batches, records } from '../../../protocol/records/batch.ts';
 import { decodeRemoteRecord, type SegmentState } from '../../../src/broker/tier/metadata/records.ts';
 import { RemoteLog } from '../../../src/broker/tier/partitions/remote-log.ts';
-import type { StoreFaults } from '../../../src/broker/tier/stores/simulated-store.ts';
 import { REMOTE_METADATA_TOPIC } from '../../../src/common/config/system-topics.ts';
 import { Violation } from '../../broker/raft/simulation/safety.ts';
+import type { StoreFaults } from '../../support/simulated-store.ts';
 import { type BrokerCluster, imageOf, type Node } from '../broker-cluster.ts';
 import { bytesOf } from '../cluster/replica-watch.ts';
 import { type ClusterRun, runCluster, SETTINGS, type Variant } from '../cluster/run-cluster.ts';

@@ -3,7 +3,7 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { expect, it } from 'vitest';
 import { WriteTimeouts } from '../../../../src/broker/coordinator/runtime/write-timeouts.ts';
-import { SimulatedClock } from '../../../../src/common/platform/clock.ts';
+import { SimulatedClock } from '../../../support/simulated-clock.ts';
 
 it('releases completed writes once their timeout has passed', async () => {
   const clock = new SimulatedClock();

@@ -6,7 +6,7 @@ import type { Decoded, Encodable, Message } from '../../../../protocol/schema/ta
 import { Reader } from '../../../../protocol/wire/reader.ts';
 import { Writer } from '../../../../protocol/wire/writer.ts';
 import { ClusterPersister } from '../../../../src/broker/coordinator/share/cluster-persister.ts';
-import { SimulatedClock } from '../../../../src/common/platform/clock.ts';
+import { SimulatedClock } from '../../../support/simulated-clock.ts';
 import { topicId } from '../support/consumer-fixture.ts';
 import { settled } from '../support/counters.ts';
 import { errorOf } from '../support/group-fixture.ts';

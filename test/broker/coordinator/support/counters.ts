@@ -5,8 +5,8 @@ import type { RecordSerde, Shard, ShardPorts } from '../../../../src/broker/coor
 import { TimelineMap } from '../../../../src/broker/coordinator/runtime/timeline.ts';
 import { emptyImage } from '../../../../src/broker/metadata/image/image.ts';
 import { Scheduler } from '../../../../src/common/async/scheduler.ts';
-import { SimulatedClock } from '../../../../src/common/platform/clock.ts';
 import { silentLogger } from '../../../../src/common/platform/logging/logger.ts';
+import { SimulatedClock } from '../../../support/simulated-clock.ts';
 import { FakePartitionWriter } from './fake-partition-writer.ts';
 
 /** The smallest thing to coordinate: named numbers. A record sets one, a null value deletes it. */

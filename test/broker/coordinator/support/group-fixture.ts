@@ -9,9 +9,9 @@ import type { FetchedOffset, OffsetToCommit } from '../../../../src/broker/coord
 import { StateBudget } from '../../../../src/broker/coordinator/runtime/state-budget.ts';
 import { emptyImage, type MetadataImage } from '../../../../src/broker/metadata/image/image.ts';
 import { Scheduler } from '../../../../src/common/async/scheduler.ts';
-import { SimulatedClock } from '../../../../src/common/platform/clock.ts';
 import { silentLogger } from '../../../../src/common/platform/logging/logger.ts';
 import { seededRandom } from '../../../../src/common/platform/random.ts';
+import { SimulatedClock } from '../../../support/simulated-clock.ts';
 import { settled } from './counters.ts';
 import { FakePartitionWriter } from './fake-partition-writer.ts';
 import { FakePersister } from './fake-persister.ts';

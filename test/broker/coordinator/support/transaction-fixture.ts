@@ -17,8 +17,8 @@ import { TransactionCoordinator } from '../../../../src/broker/coordinator/trans
 import { transactionRecordSerde } from '../../../../src/broker/coordinator/transaction/transaction-records.ts';
 import { emptyImage } from '../../../../src/broker/metadata/image/image.ts';
 import { Scheduler } from '../../../../src/common/async/scheduler.ts';
-import { SimulatedClock } from '../../../../src/common/platform/clock.ts';
 import { type Logger, silentLogger } from '../../../../src/common/platform/logging/logger.ts';
+import { SimulatedClock } from '../../../support/simulated-clock.ts';
 import { FakePartitionWriter } from './fake-partition-writer.ts';
 
 export const ID = 'payments';

@@ -1,8 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { buildBatch, buildLegacy } from '../../../../protocol/records/builder.ts';
+import { buildBatch } from '../../../../protocol/records/builder.ts';
 import { compress, compressionCode } from '../../../../protocol/records/compression.ts';
 import type { Log, LogOptions } from '../../../../src/broker/log/log.ts';
 import type { LogConfig } from '../../../../src/broker/log/log-config.ts';
+import { buildLegacy } from '../../../support/legacy-messages.ts';
 import { append, DIRECTORY, marker, NOW, openLog, readAll } from '../fixture.ts';
 import { HeldFileSystem } from '../held-writes.ts';
 import { compact, dump, storedBatches } from './fixture.ts';

@@ -4,10 +4,10 @@ import { type CleanerConfig, defaultCleanerConfig } from '../../../../src/broker
 import { LogManager, type LogManagerOptions } from '../../../../src/broker/log/directories/log-manager.ts';
 import type { Log } from '../../../../src/broker/log/log.ts';
 import { defaultLogConfig, type LogConfig } from '../../../../src/broker/log/log-config.ts';
-import { SimulatedClock } from '../../../../src/common/platform/clock.ts';
 import { MemoryFileSystem } from '../../../../src/common/platform/files/memory-file-system.ts';
 import { silentLogger } from '../../../../src/common/platform/logging/logger.ts';
 import { ExecutorError, InlineExecutor } from '../../../../src/common/platform/workers/executor.ts';
+import { SimulatedClock } from '../../../support/simulated-clock.ts';
 import { append, NOW, readAll, TOPIC_ID, withoutChecksum } from '../fixture.ts';
 
 const ORDERS = { topic: 'orders', partition: 0 };

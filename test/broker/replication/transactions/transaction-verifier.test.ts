@@ -4,7 +4,7 @@ import {
   TransactionVerifier,
   type TransactionVerifierOptions,
 } from '../../../../src/broker/replication/transactions/transaction-verifier.ts';
-import { SimulatedClock } from '../../../../src/common/platform/clock.ts';
+import { SimulatedClock } from '../../../support/simulated-clock.ts';
 
 const COORDINATOR = 5;
 

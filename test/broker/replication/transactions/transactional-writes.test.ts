@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { ErrorName, KafkaError } from '../../../../protocol/errors.ts';
 import type { VerificationRequest } from '../../../../src/broker/replication/transactions/transaction-verifier.ts';
 import { TransactionalWrites } from '../../../../src/broker/replication/transactions/transactional-writes.ts';
-import { SimulatedClock } from '../../../../src/common/platform/clock.ts';
+import { SimulatedClock } from '../../../support/simulated-clock.ts';
 import { openLog, produced } from '../../log/fixture.ts';
 
 interface Asked extends VerificationRequest {

@@ -8,9 +8,9 @@ import {
   saslTransitions,
   saslVerdicts,
 } from '../../../../src/broker/security/sasl/states.ts';
-import { SimulatedClock } from '../../../../src/common/platform/clock.ts';
 import type { Principal } from '../../../../src/common/security/principal.ts';
 import { type SaslExchange, SaslFailure } from '../../../../src/common/security/sasl-mechanism.ts';
+import { SimulatedClock } from '../../../support/simulated-clock.ts';
 
 const START_MS = 1_700_000_000_000;
 

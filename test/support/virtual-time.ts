@@ -1,5 +1,5 @@
-import type { Clock, Timer } from '../clock.ts';
-import { nextTurn } from '../real-time.ts';
+import type { Clock, Timer } from '../../src/common/platform/clock.ts';
+import { nextTurn } from '../../src/common/platform/real-time.ts';
 
 interface Event {
   /** Milliseconds since the start. */

@@ -1,7 +1,8 @@
 /** A bucket in memory for simulations. Operations take time on a clock, and fail as the faults and a seed decide. */
-import type { Clock } from '../../../common/platform/clock.ts';
-import type { Random } from '../../../common/platform/random.ts';
-import { missingObject, piecesOf, type Store, StoreError } from './store.ts';
+
+import { missingObject, piecesOf, type Store, StoreError } from '../../src/broker/tier/stores/store.ts';
+import type { Clock } from '../../src/common/platform/clock.ts';
+import type { Random } from '../../src/common/platform/random.ts';
 
 export interface StoreFaults {
   /** Of the way to the store, and of the way back. */

@@ -1,0 +1,72 @@
+import type { Clock, Timer } from '../../src/common/platform/clock.ts';
+import { nextTurn, setImmediate } from '../../src/common/platform/real-time.ts';
+
+interface SimulatedTimer {
+  readonly dueMs: number;
+  readonly order: number;
+  readonly callback: () => void;
+}
+
+/**
+ * A clock that moves only with `advance`. Timers fire in order of their time, then of their creation. Turns of the
+ * event loop are real and take no time.
+ */
+export class SimulatedClock implements Clock {
+  readonly #startMs: number;
+  /**
+   * Time since the start. Timers use it instead of the absolute time: added to 2^40 ms, a nanosecond is lost to
+   * rounding, and a timer for the remaining fraction would fire for ever.
+   */
+  #elapsedMs = 0;
+  #order = 0;
+  readonly #timers = new Set<SimulatedTimer>();
+
+  constructor(startMs = 1_700_000_000_000) {
+    this.#startMs = startMs;
+  }
+
+  now(): number {
+    return this.#startMs + this.#elapsedMs;
+  }
+
+  monotonic(): number {
+    return this.#elapsedMs;
+  }
+
+  after(delayMs: number, callback: () => void): Timer {
+    const timer = { dueMs: this.#elapsedMs + Math.max(delayMs, 0), order: this.#order++, callback };
+    this.#timers.add(timer);
+    return { cancel: () => void this.#timers.delete(timer) };
+  }
+
+  nextTurn(callback: () => void): void {
+    setImmediate(callback);
+  }
+
+  /** Moves time by `ms` and fires all timers that become due. Lets promises settle after each. */
+  async advance(ms: number): Promise<void> {
+    const targetMs = this.#elapsedMs + ms;
+    for (let next = this.#next(); next !== undefined && next.dueMs <= targetMs; next = this.#next()) {
+      this.#timers.delete(next);
+      this.#elapsedMs = Math.max(this.#elapsedMs, next.dueMs);
+      next.callback();
+      await nextTurn();
+    }
+    this.#elapsedMs = targetMs;
+    await nextTurn();
+  }
+
+  #next(): SimulatedTimer | undefined {
+    let first: SimulatedTimer | undefined;
+    for (const timer of this.#timers) {
+      if (
+        first === undefined ||
+        timer.dueMs < first.dueMs ||
+        (timer.dueMs === first.dueMs && timer.order < first.order)
+      ) {
+        first = timer;
+      }
+    }
+    return first;
+  }
+}
