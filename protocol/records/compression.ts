@@ -29,7 +29,7 @@ export function compressionType(code: number): CompressionType {
 }
 
 export interface CompressOptions {
-  /** gzip: −1 to 9; lz4: 1 to 17; zstd: its own range; snappy ignores it. Default: the codec's own. */
+  /** gzip: −1 to 9; zstd: its own range; lz4 and snappy ignore it. Default: the codec's own. */
   readonly level?: number;
   /** The batch's magic. With magic 0, the header checksum of lz4 frames is wrong, as Kafka writes it. */
   readonly magic?: number;
@@ -65,7 +65,7 @@ export function compress(type: CompressionType, data: Buffer, options: CompressO
     case 'snappy':
       return compressSnappy(data);
     case 'lz4':
-      return compressLz4(data, options.level, options.magic === 0);
+      return compressLz4(data, options.magic === 0);
     case 'zstd':
       return compressZstd(data, options.level);
   }

@@ -72,7 +72,6 @@ export function logConfigFor(broker: BrokerConfig, overrides: ReadonlyMap<string
     compressionType: COMPRESSION_TYPES.find((type) => type === text('compression.type')) ?? 'producer',
     compressionLevels: {
       gzip: number('compression.gzip.level'),
-      lz4: number('compression.lz4.level'),
       zstd: number('compression.zstd.level'),
     },
     checkCompressedRecords: broker.samsaLogCheckCompressedRecords,

@@ -32,7 +32,7 @@ export interface LogConfig {
   readonly deleteRetentionMs: number;
   /** `compression.type` */
   readonly compressionType: CompressionType | 'producer' | 'uncompressed';
-  /** `compression.gzip.level`, `compression.lz4.level` and `compression.zstd.level`. */
+  /** `compression.gzip.level` and `compression.zstd.level`. */
   readonly compressionLevels: Partial<Record<CompressionType, number>>;
   /** `samsa.log.check.compressed.records`: whether to decompress produced batches to check them. For all topics. */
   readonly checkCompressedRecords: boolean;
@@ -96,7 +96,7 @@ export const defaultLogConfig: LogConfig = {
   maxCompactionLagMs: LONG_MAX,
   deleteRetentionMs: DAY_MS,
   compressionType: 'producer',
-  compressionLevels: { gzip: -1, lz4: 9, zstd: 3 },
+  compressionLevels: { gzip: -1, zstd: 3 },
   checkCompressedRecords: true,
   messageTimestampType: 'CreateTime',
   messageTimestampBeforeMaxMs: LONG_MAX,

@@ -19,7 +19,6 @@ export const ACTED_ON = [
   'broker.rack',
   'broker.session.timeout.ms',
   'compression.gzip.level',
-  'compression.lz4.level',
   'compression.type',
   'compression.zstd.level',
   'connection.failed.authentication.delay.ms',
@@ -346,7 +345,6 @@ export type ActedOnKey = (typeof ACTED_ON)[number];
 export const ACTED_ON_OF_TOPICS = [
   'cleanup.policy',
   'compression.gzip.level',
-  'compression.lz4.level',
   'compression.type',
   'compression.zstd.level',
   'delete.retention.ms',

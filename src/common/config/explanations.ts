@@ -6,7 +6,6 @@ const OF_TOPICS: Readonly<Record<ActedOnTopicKey, string>> = {
   'cleanup.policy':
     'With delete, messages are removed when they are too old or too many. With compact, the last message of each key is kept.',
   'compression.gzip.level': 'How hard the broker compresses if compression.type is gzip.',
-  'compression.lz4.level': 'How hard the broker compresses if compression.type is lz4.',
   'compression.type': 'How messages are stored. With producer they stay as they came, which is fastest.',
   'compression.zstd.level': 'How hard the broker compresses if compression.type is zstd.',
   'delete.retention.ms': 'How long compaction keeps a tombstone. A consumer that is slower can miss a deletion.',

@@ -1,4 +1,3 @@
-import { randomBytes } from 'node:crypto';
 import { createRequire } from 'node:module';
 import * as zlib from 'node:zlib';
 import fc from 'fast-check';
@@ -163,18 +162,6 @@ describe('lz4 at a level other than the default', () => {
       }),
       { numRuns: 100 },
     );
-  });
-
-  it('is smaller than the fast encoder, the more so the higher it is, and no larger than its blocks', () => {
-    const json = Array.from({ length: 8000 }, (_, n) =>
-      JSON.stringify({ id: n, user: (n * 7919) % 1009, amount: (n * 31) % 977 }),
-    );
-    const bytes = Buffer.from(json.join('\n'));
-    const [fast, ...thorough] = [9, 1, 4, 8].map((level) => compress('lz4', bytes, { level }).length);
-    expect(thorough).toEqual([...thorough].sort((a, b) => b - a));
-    expect(thorough.at(-1)!).toBeLessThan(0.85 * fast!);
-    const random = randomBytes(200_000);
-    expect(compress('lz4', random, { level: 12 })).toHaveLength(7 + 200_000 + 4 * 4 + 4);
   });
 
   it('has the header that Kafka writes, also the wrong checksum of magic 0', () => {
