@@ -14,9 +14,9 @@ export interface BrokerReports {
   /** Null if the broker has neither remote storage nor tiered topics. */
   readonly tier: TierReport | null;
   /** The body of `GET /broker/history`, up to 31 KB. The HTTP API validates it against its schema. */
-  readonly history: unknown;
+  readonly history: object;
   /** This broker's clients in `GET /cluster/throttled`. The HTTP API validates them against its schema. */
-  readonly throttled: unknown;
+  readonly throttled: readonly object[];
 }
 
 export type ReportName = keyof BrokerReports;

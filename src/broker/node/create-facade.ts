@@ -46,7 +46,7 @@ export function createFacade(node: Broker | ControllerNode, config: BrokerConfig
     localClient: (options) => node.localClient(options),
     quotaUsage: () => node.quotas.usage(),
     watchActivity: () => node.watchActivity(),
-    report: (key, read) => node.report(key, read),
+    report: (name, read) => node.report(name, read),
     levelsOfRelease,
   };
 }

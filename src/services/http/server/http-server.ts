@@ -200,8 +200,8 @@ export class HttpServer {
         }
       : undefined;
     const history = aboutBroker?.history;
-    aboutBroker?.broker.report('history', () => history?.columns());
-    aboutBroker?.broker.report('throttled', () => JSON.stringify(throttledClients(aboutBroker.broker.quotaUsage())));
+    aboutBroker?.broker.report('history', () => aboutBroker.history.columns());
+    aboutBroker?.broker.report('throttled', () => throttledClients(aboutBroker.broker.quotaUsage()));
     const unfollow = [
       broker.onConfigs({
         check: async () => {},
