@@ -4,10 +4,12 @@ export interface TopicPartition {
 }
 
 /** Unlike a name, a topic ID distinguishes a topic from a deleted one of the same name. */
-export interface TopicIdPartition {
+export interface PartitionId {
   readonly topicId: string;
   readonly partition: number;
 }
+
+export type TopicIdPartition = TopicPartition & PartitionId;
 
 /** The KRaft metadata log. It has one partition, and is not a regular topic. */
 export const METADATA_TOPIC = '__cluster_metadata';
@@ -17,21 +19,22 @@ export function partitionName({ topic, partition }: TopicPartition): string {
   return `${topic}-${partition}`;
 }
 
-export function partitionKey({ topicId, partition }: TopicIdPartition): string {
+export function partitionKey({ topicId, partition }: PartitionId): string {
   return `${topicId}:${partition}`;
 }
 
 /** Partition indexes by topic, as many requests need them. */
 export function byTopic(partitions: Iterable<TopicPartition>): [topic: string, indexes: number[]][] {
-  return grouped(Array.from(partitions, ({ topic, partition }) => [topic, partition]));
+  return groupByTopic(Array.from(partitions, ({ topic, partition }) => [topic, partition]));
 }
 
 /** Groups the partition entries of a request or response by topic ID. */
 export function byTopicId<T>(entries: Iterable<readonly [topicId: string, entry: T]>) {
-  return grouped(entries).map(([topicId, partitions]) => ({ topicId, partitions }));
+  return groupByTopic(entries).map(([topicId, partitions]) => ({ topicId, partitions }));
 }
 
-function grouped<T>(entries: Iterable<readonly [string, T]>): [string, T[]][] {
+/** Groups entries by topic name or ID, in order of first appearance. */
+export function groupByTopic<T>(entries: Iterable<readonly [string, T]>): [string, T[]][] {
   const topics = new Map<string, T[]>();
   for (const [topic, entry] of entries) {
     const partitions = topics.get(topic);

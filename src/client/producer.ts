@@ -1,8 +1,8 @@
 import { errorName, isRetriable, KafkaError } from '../../protocol/errors.ts';
+import { PRODUCE_BY_NAME_VERSION, produce } from '../../protocol/produce.ts';
 import { buildBatch } from '../../protocol/records/builder.ts';
 import type { CompressionType } from '../../protocol/records/compression.ts';
 import { ConnectionError } from '../common/net/client-socket.ts';
-import { PRODUCE_BY_NAME_VERSION, produce } from '../common/net/produce.ts';
 import type { Cluster } from './cluster.ts';
 import {
   type BatchResponse,

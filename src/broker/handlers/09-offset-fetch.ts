@@ -4,6 +4,7 @@ import { AclOperation, groupForbidden } from '../../../protocol/acls.ts';
 import { ErrorCode, type ErrorName, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import { offsetFetchRequest, offsetFetchResponse } from '../../../protocol/schema/09-offset-fetch.ts';
 import type { Decoded } from '../../../protocol/schema/table.ts';
+import { groupByTopic } from '../../../protocol/topic-partition.ts';
 import { ZERO_UUID } from '../../../protocol/wire/uuid-text.ts';
 import { GROUP_METADATA_TOPIC } from '../../common/config/system-topics.ts';
 import type { FetchedOffset, GroupReader, TopicPartitionOfGroup } from '../coordinator/group/requests.ts';
@@ -76,14 +77,8 @@ async function fetchGroup(group: WantedGroup, requireStable: boolean, context: R
   const mayDescribe = (topic: string): boolean => mayDoToTopic(broker, context, AclOperation.DESCRIBE, topic);
   if (wanted === null) {
     const offsets = await fetchOffsets(group, null, requireStable, broker);
-    const byTopic = new Map<string, ReturnType<typeof responseFor>[]>();
-    for (const found of offsets) {
-      const partitions = byTopic.get(found.topic) ?? [];
-      partitions.push(responseFor(found.partition, found));
-      byTopic.set(found.topic, partitions);
-    }
     return (
-      [...byTopic]
+      groupByTopic(offsets.map((found) => [found.topic, responseFor(found.partition, found)]))
         .map(([name, partitions]) => ({ name, topicId: topicsByName.get(name)?.id ?? ZERO_UUID, partitions }))
         // From version 10 on topics are named by id, so topics without an id are left out.
         .filter(({ name, topicId }) => mayDescribe(name) && !(byId && topicId === ZERO_UUID))

@@ -1,6 +1,7 @@
 /** DescribeLogDirs (KIP-113, KIP-827 disk space): the log dirs with the sizes of the requested logs in bytes. */
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { describeLogDirsRequest, describeLogDirsResponse } from '../../../protocol/schema/35-describe-log-dirs.ts';
+import { groupByTopic } from '../../../protocol/topic-partition.ts';
 import type { Log } from '../log/log.ts';
 import { handler } from './handler.ts';
 
@@ -25,10 +26,10 @@ export const describeLogDirs = handler({
       results: directories.map(({ path, isCordoned, space, logs, futures }) => ({
         errorCode: space === null ? ErrorCode.KAFKA_STORAGE_ERROR : ErrorCode.NONE,
         logDir: path,
-        topics: topicsOf([
+        topics: groupByTopic([
           ...logs.filter(isAsked).map((log) => described(log, false, log.highWatermark)),
           ...futures.filter(isAsked).map((copy) => described(copy, true, endOf(copy))),
-        ]),
+        ]).map(([name, partitions]) => ({ name, partitions })),
         totalBytes: space?.totalBytes ?? -1,
         usableBytes: space?.usableBytes ?? -1,
         isCordoned,
@@ -39,21 +40,9 @@ export const describeLogDirs = handler({
   failed: (_request, { errorCode }) => ({ errorCode, results: [] }),
 });
 
-type DescribedLog = ReturnType<typeof described>;
-
 /** `wantedEnd` is the end offset of a complete copy. */
 function described({ topicPartition, sizeInBytes, logEndOffset }: Log, isFutureKey: boolean, wantedEnd: number) {
   const { topic, partition: partitionIndex } = topicPartition;
   const offsetLag = Math.max(wantedEnd - logEndOffset, 0);
-  return { topic, partition: { partitionIndex, partitionSize: sizeInBytes, offsetLag, isFutureKey } };
-}
-
-function topicsOf(logs: readonly DescribedLog[]) {
-  const topics = new Map<string, DescribedLog['partition'][]>();
-  for (const { topic, partition } of logs) {
-    const partitions = topics.get(topic);
-    if (partitions === undefined) topics.set(topic, [partition]);
-    else partitions.push(partition);
-  }
-  return Array.from(topics, ([name, partitions]) => ({ name, partitions }));
+  return [topic, { partitionIndex, partitionSize: sizeInBytes, offsetLag, isFutureKey }] as const;
 }

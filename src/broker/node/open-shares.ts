@@ -1,7 +1,7 @@
 /** Connects the share partitions with the other parts of the broker. */
 import { ErrorCode, errorName, KafkaError } from '../../../protocol/errors.ts';
+import { produce } from '../../../protocol/produce.ts';
 import { ConnectionError } from '../../common/net/client-socket.ts';
-import { produce } from '../../common/net/produce.ts';
 import { RepeatedWarnings } from '../../common/platform/logging/repeated-warnings.ts';
 import { excerptsBy } from '../log/excerpt.ts';
 import type { MetadataImage } from '../metadata/image/image.ts';

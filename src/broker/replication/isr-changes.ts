@@ -4,6 +4,7 @@
  */
 import { LeaderRecoveryState } from '../../../protocol/constants.ts';
 import { type ErrorName, KafkaError } from '../../../protocol/errors.ts';
+import { byTopicId } from '../../../protocol/topic-partition.ts';
 import { exponentialBackoff } from '../../common/async/retry.ts';
 import type { Clock, Timer } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
@@ -97,19 +98,12 @@ export class IsrChanges {
   /** Resolves with the changes that the controller has not decided yet. */
   async #request(sent: readonly Waiting[]): Promise<readonly Waiting[]> {
     const { brokerId, brokerEpoch, alterPartitions, logger } = this.#options;
-    const topics = new Map<string, PartitionAlteration[]>();
-    for (const { change: given } of sent) {
-      const { name: _, before: __, ...change } = given;
-      const partitions = topics.get(change.topicId) ?? [];
-      topics.set(change.topicId, partitions);
-      partitions.push({ ...change, leaderRecoveryState: LeaderRecoveryState.RECOVERED });
-    }
+    const changes = sent.map(({ change: { name: _, before: __, ...change } }) => change);
+    const topics = byTopicId<PartitionAlteration>(
+      changes.map((change) => [change.topicId, { ...change, leaderRecoveryState: LeaderRecoveryState.RECOVERED }]),
+    );
     try {
-      const response = await alterPartitions({
-        brokerId,
-        brokerEpoch: brokerEpoch(),
-        topics: [...topics].map(([topicId, partitions]) => ({ topicId, partitions })),
-      });
+      const response = await alterPartitions({ brokerId, brokerEpoch: brokerEpoch(), topics });
       const altered = new Map<string, AlteredPartition>();
       for (const { topicId, partitions } of response) {
         for (const each of partitions) altered.set(`${topicId}/${each.partitionIndex}`, each);

@@ -5,13 +5,13 @@
 
 import { FINAL_EPOCH, nextSessionEpoch } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
-import { partitionKey, type TopicIdPartition } from '../../../protocol/topic-partition.ts';
+import { type PartitionId, partitionKey } from '../../../protocol/topic-partition.ts';
 import { FairPool } from '../../common/collections/fair-pool.ts';
 
 /** Clients may name any partition, also those that do not exist. No broker leads as many as a session may have. */
 const MAX_PARTITIONS = { ofSession: 20_000, ofAll: 500_000 };
 
-export interface SessionPartition extends TopicIdPartition {
+export interface SessionPartition extends PartitionId {
   /** Whether the next answer must contain it even without records, because it is new or had an error. */
   mustTell: boolean;
 }
@@ -121,7 +121,7 @@ export class ShareSessions {
   }
 
   /** @throws SHARE_SESSION_LIMIT_REACHED, and closes the session, if there are too many partitions */
-  update(session: ShareSession, added: readonly TopicIdPartition[], forgotten: readonly TopicIdPartition[]): void {
+  update(session: ShareSession, added: readonly PartitionId[], forgotten: readonly PartitionId[]): void {
     const { partitions } = session;
     const before = partitions.size;
     for (const each of added) {

@@ -4,9 +4,10 @@
  */
 
 import { ConfigResourceType } from '../../../protocol/constants.ts';
+import type { TopicIdPartition } from '../../../protocol/topic-partition.ts';
 import { sleep } from '../../common/async/sleep.ts';
 import type { MetadataImage } from '../metadata/image/image.ts';
-import type { RemoteSegment, TopicIdPartition } from './metadata/records.ts';
+import type { RemoteSegment } from './metadata/records.ts';
 import type { TierPorts } from './ports.ts';
 
 export interface LeftoversPorts extends Pick<TierPorts, 'clock' | 'config' | 'metadata' | 'deletion'> {

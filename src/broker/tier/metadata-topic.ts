@@ -4,13 +4,14 @@
  */
 import { CONSUMER_REPLICA_ID, EARLIEST_TIMESTAMP, LATEST_TIMESTAMP, NO_LEADER } from '../../../protocol/constants.ts';
 import { ErrorCode, errorName, KafkaError } from '../../../protocol/errors.ts';
+import { produce } from '../../../protocol/produce.ts';
 import { batches, records } from '../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import { fetchRequest, fetchResponse } from '../../../protocol/schema/01-fetch.ts';
 import { listOffsetsRequest, listOffsetsResponse } from '../../../protocol/schema/02-list-offsets.ts';
 import type { Decoded, Encodable, Message } from '../../../protocol/schema/table.ts';
+import type { TopicIdPartition } from '../../../protocol/topic-partition.ts';
 import { REMOTE_METADATA_TOPIC } from '../../common/config/system-topics.ts';
-import { produce } from '../../common/net/produce.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import type { MetadataImage, TopicImage } from '../metadata/image/image.ts';
@@ -21,7 +22,6 @@ import {
   type RemoteRecord,
   type RemoteSegment,
   type SegmentState,
-  type TopicIdPartition,
 } from './metadata/records.ts';
 import { RemoteMetadata } from './metadata/remote-metadata.ts';
 import type { RemoteSegments } from './metadata/remote-segments.ts';

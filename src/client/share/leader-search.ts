@@ -1,13 +1,12 @@
 import { ErrorCode, type KafkaError } from '../../../protocol/errors.ts';
-import { partitionKey } from '../../../protocol/topic-partition.ts';
+import { partitionKey, type TopicIdPartition } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../cluster.ts';
 import { errorOf } from '../errors.ts';
-import type { SharePartition } from './lock.ts';
 import { isFinal } from './share-member.ts';
 
 export interface FoundLeaders {
   /** The partitions by the id of their leader. */
-  readonly byLeader: ReadonlyMap<number, readonly SharePartition[]>;
+  readonly byLeader: ReadonlyMap<number, readonly TopicIdPartition[]>;
   /** Tells of a topic or a leader that may come later. */
   readonly missing: KafkaError | undefined;
 }
@@ -39,7 +38,7 @@ export class LeaderSearch {
     this.#nextIds = this.#nextIds.filter((nodeId) => this.#allIds.includes(nodeId));
     const before = this.#newest;
     this.#newest = new Map();
-    const byLeader = new Map<number, SharePartition[]>();
+    const byLeader = new Map<number, TopicIdPartition[]>();
     let missing: KafkaError | null = null;
     for (const { name, topicId, partitions, errorCode } of topics) {
       const topic = name ?? '';

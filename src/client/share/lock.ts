@@ -1,6 +1,6 @@
 import type { AcknowledgeType } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
-import type { TopicPartition } from '../../../protocol/topic-partition.ts';
+import type { TopicIdPartition } from '../../../protocol/topic-partition.ts';
 import type { Clock, Timer } from '../../common/platform/clock.ts';
 import type { ConsumedMessage } from '../messages.ts';
 
@@ -8,10 +8,6 @@ export type Acknowledge = Lowercase<keyof typeof AcknowledgeType>;
 
 /** How a delivery ends: the message is done, is delivered again, or is never delivered again. */
 export type Outcome = 'accept' | 'release' | 'reject';
-
-export interface SharePartition extends TopicPartition {
-  readonly topicId: string;
-}
 
 /** A message, and the lock that keeps it from other consumers. */
 export interface Delivery {
@@ -22,7 +18,7 @@ export interface Delivery {
 }
 
 export interface LockOptions {
-  readonly partition: SharePartition;
+  readonly partition: TopicIdPartition;
   readonly offset: number;
   readonly durationMs: number;
   readonly clock: Clock;
@@ -32,7 +28,7 @@ export interface LockOptions {
 
 /** The client's view of the acquisition lock of one record. It ends with an outcome, or is lost. */
 export class Lock {
-  readonly partition: SharePartition;
+  readonly partition: TopicIdPartition;
   readonly offset: number;
   readonly #clock: Clock;
   readonly #send: LockOptions['send'];

@@ -1,12 +1,12 @@
 import { KafkaError } from '../../../protocol/errors.ts';
 import { loadDecompressors } from '../../../protocol/records/compression.ts';
-import { partitionKey } from '../../../protocol/topic-partition.ts';
+import { partitionKey, type TopicIdPartition } from '../../../protocol/topic-partition.ts';
 import type { Clock, Timer } from '../../common/platform/clock.ts';
 import type { Cluster } from '../cluster.ts';
 import { Backoff } from './backoff.ts';
 import { type PlannedFetch, planFetches, type Source } from './fetch-plan.ts';
 import { LeaderSearch } from './leader-search.ts';
-import type { Delivery, SharePartition } from './lock.ts';
+import type { Delivery } from './lock.ts';
 import { prepareQueue, type QueueSettings } from './queue-settings.ts';
 import { type ReceiveOptions, Receivers } from './receivers.ts';
 import { isFinal, ShareMember } from './share-member.ts';
@@ -38,7 +38,7 @@ export interface ShareConsumerOptions {
 class Leader implements Source {
   readonly nodeId: number;
   readonly session: ShareSession;
-  partitions: readonly SharePartition[] = [];
+  partitions: readonly TopicIdPartition[] = [];
   request: Promise<void> | undefined;
   isFetching = false;
   /** Whether its last request was a fetch that was allowed to wait. */
@@ -289,7 +289,7 @@ export class ShareConsumer {
   }
 
   /** The partition rests until the next look-up. */
-  #partitionFailed(leader: Leader, partition: SharePartition, error: KafkaError, startedMs: number): void {
+  #partitionFailed(leader: Leader, partition: TopicIdPartition, error: KafkaError, startedMs: number): void {
     leader.partitions = leader.partitions.filter((each) => partitionKey(each) !== partitionKey(partition));
     // The topic may have been created again, or the group has not initialized the state of a new partition yet.
     if (!this.#isResting) this.#member.hurry();

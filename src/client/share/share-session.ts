@@ -9,7 +9,7 @@ import { isRetriable, KafkaError, toKafkaError } from '../../../protocol/errors.
 import { shareFetchRequest, shareFetchResponse } from '../../../protocol/schema/78-share-fetch.ts';
 import { shareAcknowledgeRequest, shareAcknowledgeResponse } from '../../../protocol/schema/79-share-acknowledge.ts';
 import type { Decoded } from '../../../protocol/schema/table.ts';
-import { byTopicId, partitionKey, partitionName } from '../../../protocol/topic-partition.ts';
+import { byTopicId, partitionKey, partitionName, type TopicIdPartition } from '../../../protocol/topic-partition.ts';
 import { sleep } from '../../common/async/sleep.ts';
 import { ConnectionError } from '../../common/net/client-socket.ts';
 import type { Cluster } from '../cluster.ts';
@@ -17,7 +17,7 @@ import type { BrokerLink } from '../connection-pool.ts';
 import { errorOf, requestError, throwIfFailed } from '../errors.ts';
 import { Unpacker } from '../unpacker.ts';
 import { recordsAt } from './acquired-records.ts';
-import { type Acknowledge, type Delivery, Lock, type SharePartition } from './lock.ts';
+import { type Acknowledge, type Delivery, Lock } from './lock.ts';
 
 const SHARE_FETCH = [shareFetchRequest, shareFetchResponse] as const;
 const SHARE_ACKNOWLEDGE = [shareAcknowledgeRequest, shareAcknowledgeResponse] as const;
@@ -47,7 +47,7 @@ interface Acknowledgement {
 
 /** Records of a partition that are locked, but still in their batches. */
 interface Packed {
-  readonly partition: SharePartition;
+  readonly partition: TopicIdPartition;
   readonly batches: Buffer;
   /** In the order of their offsets. */
   records: Omit<Delivery, 'message'>[];
@@ -66,7 +66,7 @@ export interface ShareFetched {
   readonly deliveries: readonly Delivery[];
   /** Whether nothing was acquired, not even a gap. */
   readonly isEmpty: boolean;
-  readonly errors: readonly (readonly [SharePartition, KafkaError])[];
+  readonly errors: readonly (readonly [TopicIdPartition, KafkaError])[];
 }
 
 /**
@@ -79,7 +79,7 @@ export class ShareSession {
   #link: BrokerLink | undefined;
   #epoch = INITIAL_EPOCH;
   /** The partitions that the broker has in the session, by `keyOf`. */
-  #partitions = new Map<string, SharePartition>();
+  #partitions = new Map<string, TopicIdPartition>();
   /** By `keyOf` and offset. */
   readonly #locks = new Map<string, Lock>();
   #waiting: Acknowledgement[] = [];
@@ -102,7 +102,7 @@ export class ShareSession {
   }
 
   /** Delivers at most `maxRecords`. If it rejects, the session has ended, and the next call begins a new one. */
-  async fetch(partitions: readonly SharePartition[], maxRecords: number, maxWaitMs: number): Promise<ShareFetched> {
+  async fetch(partitions: readonly TopicIdPartition[], maxRecords: number, maxWaitMs: number): Promise<ShareFetched> {
     try {
       const most = Math.min(maxRecords, this.#fittingRecords);
       for (const each of this.#packed) each.records = each.records.filter(({ lock }) => lock.refusal === undefined);
@@ -142,7 +142,7 @@ export class ShareSession {
     this.#cluster.close();
   }
 
-  async #fetch(partitions: readonly SharePartition[], maxRecords: number, maxWaitMs: number): Promise<ShareFetched> {
+  async #fetch(partitions: readonly TopicIdPartition[], maxRecords: number, maxWaitMs: number): Promise<ShareFetched> {
     const { groupId, memberId } = this.#options;
     const link = await this.#connect();
     const wanted = new Map(partitions.map((each) => [partitionKey(each), each]));
@@ -169,7 +169,7 @@ export class ShareSession {
     const response = await link.send(SHARE_FETCH, body, options);
     throwIfFailed(response, `group ${groupId}`);
     this.#partitions = wanted;
-    const errors: [SharePartition, KafkaError][] = [];
+    const errors: [TopicIdPartition, KafkaError][] = [];
     for (const { topicId, partitions: responses } of response.responses) {
       for (const each of responses) {
         const partition = wanted.get(partitionKey({ topicId, partition: each.partitionIndex }));
@@ -189,7 +189,7 @@ export class ShareSession {
   }
 
   /** Takes at most `maxRecords` out of their batches, as far as the budget allows. Adds to `errors`. */
-  async #unpack(maxRecords: number, errors: [SharePartition, KafkaError][]): Promise<ShareFetched> {
+  async #unpack(maxRecords: number, errors: [TopicIdPartition, KafkaError][]): Promise<ShareFetched> {
     const isEmpty = this.#packed.length === 0;
     const unpacker = new Unpacker(this.#cluster.ports, BUDGET_BYTES);
     const deliveries: Delivery[] = [];
@@ -224,7 +224,7 @@ export class ShareSession {
     return epoch;
   }
 
-  #lockAll(partition: SharePartition, response: FetchedPartition, durationMs: number): Packed {
+  #lockAll(partition: TopicIdPartition, response: FetchedPartition, durationMs: number): Packed {
     const records: Packed['records'] = [];
     for (const { firstOffset, lastOffset, deliveryCount } of response.acquiredRecords) {
       for (let offset = firstOffset; offset <= lastOffset; offset++) {
@@ -265,7 +265,7 @@ export class ShareSession {
     });
   }
 
-  #lock(partition: SharePartition, offset: number, durationMs: number): Lock {
+  #lock(partition: TopicIdPartition, offset: number, durationMs: number): Lock {
     const key = `${partitionKey(partition)}:${offset}`;
     this.#locks.get(key)?.lose('the message was delivered again');
     const lock = new Lock({ partition, offset, durationMs, clock: this.#cluster.ports.clock, send: this.#send });
@@ -359,7 +359,7 @@ export class ShareSession {
     return false;
   }
 
-  #loseAllOf(partition: SharePartition, cause: KafkaError): void {
+  #loseAllOf(partition: TopicIdPartition, cause: KafkaError): void {
     for (const lock of [...this.#locks.values()]) {
       if (partitionKey(lock.partition) === partitionKey(partition))
         lock.lose('the broker no longer leads the partition', cause);
@@ -389,9 +389,9 @@ function rangesOf(list: readonly Acknowledgement[]) {
   const ranges: { firstOffset: number; lastOffset: number; acknowledgeTypes: [number] }[] = [];
   for (const { lock, type } of list.toSorted((a, b) => a.lock.offset - b.lock.offset)) {
     const last = ranges.at(-1);
-    if (last?.lastOffset === lock.offset - 1 && last.acknowledgeTypes[0] === ACKNOWLEDGE_TYPES[type]) last.lastOffset++;
-    else
-      ranges.push({ firstOffset: lock.offset, lastOffset: lock.offset, acknowledgeTypes: [ACKNOWLEDGE_TYPES[type]] });
+    const code = ACKNOWLEDGE_TYPES[type];
+    if (last?.lastOffset === lock.offset - 1 && last.acknowledgeTypes[0] === code) last.lastOffset++;
+    else ranges.push({ firstOffset: lock.offset, lastOffset: lock.offset, acknowledgeTypes: [code] });
   }
   return ranges;
 }

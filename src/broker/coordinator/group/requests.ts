@@ -3,7 +3,7 @@
  * to and from the protocol's messages.
  */
 import type { ErrorName } from '../../../../protocol/errors.ts';
-import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
+import type { TopicIdPartition, TopicPartition } from '../../../../protocol/topic-partition.ts';
 import type { TransactionalProducer } from '../runtime/partition-writer.ts';
 
 /** The member that sends a request. */
@@ -90,10 +90,7 @@ export interface Leaver {
   readonly reason: string | null;
 }
 
-export interface OffsetToCommit {
-  readonly topic: string;
-  readonly topicId: string;
-  readonly partition: number;
+export interface OffsetToCommit extends TopicIdPartition {
   readonly offset: number;
   /** −1 if the client sent none. */
   readonly leaderEpoch: number;

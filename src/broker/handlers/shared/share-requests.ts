@@ -2,7 +2,7 @@
 
 import { AclOperation } from '../../../../protocol/acls.ts';
 import { KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
-import { partitionKey, type TopicIdPartition } from '../../../../protocol/topic-partition.ts';
+import { type PartitionId, partitionKey } from '../../../../protocol/topic-partition.ts';
 import { SHARE_VERSION } from '../../metadata/features.ts';
 import type { Partition } from '../../replication/partition.ts';
 import { type AcknowledgementBatch, parseAcknowledgements } from '../../share/acknowledgements.ts';
@@ -28,12 +28,12 @@ interface ShareRequest {
   }[];
 }
 
-export interface RequestedPartition extends TopicIdPartition {
+export interface RequestedPartition extends PartitionId {
   readonly batches: readonly AcknowledgementBatch[];
 }
 
 /** The result of a partition's acknowledgements. */
-export interface Acknowledged extends TopicIdPartition {
+export interface Acknowledged extends PartitionId {
   readonly error: KafkaError | undefined;
 }
 
@@ -62,7 +62,7 @@ export function requestedPartitions({ topics }: ShareRequest): RequestedPartitio
 
 /** @throws UNKNOWN_TOPIC_ID, TOPIC_AUTHORIZATION_FAILED, UNKNOWN_TOPIC_OR_PARTITION */
 export function readableTopic(
-  { topicId, partition }: TopicIdPartition,
+  { topicId, partition }: PartitionId,
   context: RequestContext,
   broker: BrokerContext,
 ): string {
@@ -74,11 +74,7 @@ export function readableTopic(
 }
 
 /** @throws NOT_LEADER_OR_FOLLOWER, KAFKA_STORAGE_ERROR */
-export function ledPartition(
-  topic: string,
-  { topicId, partition }: TopicIdPartition,
-  broker: BrokerContext,
-): Partition {
+export function ledPartition(topic: string, { topicId, partition }: PartitionId, broker: BrokerContext): Partition {
   const found = broker.replicas.get({ topic, partition });
   // The replicas follow the metadata a moment later.
   if (found.topicId !== topicId) throw new KafkaError('NOT_LEADER_OR_FOLLOWER', `${topic} is being created again`);
@@ -121,11 +117,7 @@ export function acknowledgeAll(
 type ErrorFields = { errorCode?: number; errorMessage?: string } & ReturnType<typeof leaderHint>;
 
 /** The error fields of a partition's answer, with the current leader if the error asks for it. */
-export function errorFields(
-  error: KafkaError | undefined,
-  wanted: TopicIdPartition,
-  broker: BrokerContext,
-): ErrorFields {
+export function errorFields(error: KafkaError | undefined, wanted: PartitionId, broker: BrokerContext): ErrorFields {
   if (error === undefined) return {};
   const topic = broker.image().topicsById.get(wanted.topicId)?.name;
   const hint = leaderHint(error, { topic, partition: wanted.partition }, broker);

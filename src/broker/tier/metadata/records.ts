@@ -7,6 +7,7 @@ import { remoteLogSegmentMetadataRecord } from '../../../../protocol/schema/reco
 import { remoteLogSegmentMetadataUpdateRecord } from '../../../../protocol/schema/records/remote-log-segment-metadata-update-record.ts';
 import { remotePartitionDeleteMetadataRecord } from '../../../../protocol/schema/records/remote-partition-delete-metadata-record.ts';
 import type { Decoded } from '../../../../protocol/schema/table.ts';
+import type { TopicIdPartition } from '../../../../protocol/topic-partition.ts';
 import { DecodeError } from '../../../../protocol/wire/decode-error.ts';
 import { murmur2 } from '../../../common/collections/java-hash.ts';
 import { REMOTE_METADATA_TOPIC } from '../../../common/config/system-topics.ts';
@@ -17,12 +18,6 @@ const SEGMENT_STATES = ['copyStarted', 'copyFinished', 'deleteStarted', 'deleteF
 const DELETION_STATES = ['marked', 'started', 'finished'] as const;
 
 export type SegmentState = (typeof SEGMENT_STATES)[number];
-
-export interface TopicIdPartition {
-  readonly topic: string;
-  readonly topicId: string;
-  readonly partition: number;
-}
 
 /** Each attempt to upload a segment has a new `id`, a uuid. */
 export interface SegmentId extends TopicIdPartition {

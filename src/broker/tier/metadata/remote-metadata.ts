@@ -1,9 +1,7 @@
 /** The state that the records of `__remote_log_metadata` lead to, for any number of partitions. */
-import { partitionKey } from '../../../../protocol/topic-partition.ts';
-import type { RemoteRecord, TopicIdPartition } from './records.ts';
+import { type PartitionId, partitionKey, type TopicIdPartition } from '../../../../protocol/topic-partition.ts';
+import type { RemoteRecord } from './records.ts';
 import { RemoteSegments } from './remote-segments.ts';
-
-type PartitionId = Omit<TopicIdPartition, 'topic'>;
 
 export class RemoteMetadata {
   readonly #partitions = new Map<string, RemoteSegments>();

@@ -2,7 +2,8 @@
  * The remote segments of one partition, as the records of `__remote_log_metadata` describe them. `partitions/lineage.ts` finds
  * them by offset and leader epoch.
  */
-import type { RemoteSegment, SegmentState, SegmentUpdate, TopicIdPartition } from './records.ts';
+import type { TopicIdPartition } from '../../../../protocol/topic-partition.ts';
+import type { RemoteSegment, SegmentState, SegmentUpdate } from './records.ts';
 
 /** The states that may follow each state. A record may also repeat the current state, because writes are retried. */
 const NEXT_STATES: Readonly<Record<SegmentState, readonly SegmentState[]>> = {

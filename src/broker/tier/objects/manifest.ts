@@ -3,7 +3,8 @@
  * `SegmentManifestV1`; ADR 0060).
  */
 import { decompress } from '../../../../protocol/records/compression.ts';
-import type { RemoteSegment, SegmentId, TopicIdPartition } from '../metadata/records.ts';
+import type { TopicIdPartition } from '../../../../protocol/topic-partition.ts';
+import type { RemoteSegment, SegmentId } from '../metadata/records.ts';
 import { type ByteRange, StoreError } from '../stores/store.ts';
 
 /** In the order of the object `.indexes`. */

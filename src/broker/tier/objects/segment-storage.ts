@@ -4,8 +4,9 @@
  */
 import { setMaxListeners } from 'node:events';
 import { decompress } from '../../../../protocol/records/compression.ts';
+import type { TopicIdPartition } from '../../../../protocol/topic-partition.ts';
 import type { BufferPool } from '../../../common/collections/buffer-pool.ts';
-import type { RemoteSegment, TopicIdPartition } from '../metadata/records.ts';
+import type { RemoteSegment } from '../metadata/records.ts';
 import { type ByteRange, bytesSource, type PutOptions, type Source, type Store, StoreError } from '../stores/store.ts';
 import { BlockCache, type BlockCacheOptions } from './block-cache.ts';
 import { Downloads } from './downloads.ts';

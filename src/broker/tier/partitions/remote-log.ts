@@ -1,12 +1,13 @@
 /** The records of one replica that are in the store: finds and reads them, on leaders and followers. */
 import { KafkaError } from '../../../../protocol/errors.ts';
+import type { TopicIdPartition } from '../../../../protocol/topic-partition.ts';
 import { decodeProducerSnapshot } from '../../log/appends/producer-snapshot.ts';
 import { parseEpochs } from '../../log/directories/checkpoint-file.ts';
 import type { FetchData, ReadLimits } from '../../log/log.ts';
 import type { LocalStart, PendingRead, RemotePart, TieredLeader } from '../../log/remote-part.ts';
 import { abortedBetween } from '../../log/segments/transaction-index.ts';
 import type { Partition } from '../../replication/partition.ts';
-import type { RemoteSegment, TopicIdPartition } from '../metadata/records.ts';
+import type { RemoteSegment } from '../metadata/records.ts';
 import { TierCounts, type TierPorts } from '../ports.ts';
 import type { ReadSource } from '../remote-reads.ts';
 import { StoreError } from '../stores/store.ts';

@@ -4,6 +4,7 @@
  * sequence, and the leader writes only the first batch, as with the retries of any idempotent producer.
  */
 import { ErrorCode } from '../../../../protocol/errors.ts';
+import { PRODUCE_BY_NAME_VERSION, produce } from '../../../../protocol/produce.ts';
 import { buildBatch } from '../../../../protocol/records/builder.ts';
 import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../../client/cluster.ts';
@@ -11,7 +12,6 @@ import { throwIfFailed } from '../../../client/errors.ts';
 import { type FetchedPartition, Fetcher } from '../../../client/fetch.ts';
 import { toRecord } from '../../../client/messages.ts';
 import { groupByLeader } from '../../../client/offsets.ts';
-import { PRODUCE_BY_NAME_VERSION, produce } from '../../../common/net/produce.ts';
 import type { StoreRecord } from './records.ts';
 
 const TIMEOUT_MS = 10_000;

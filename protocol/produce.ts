@@ -1,5 +1,5 @@
-import { produceRequest, produceResponse } from '../../../protocol/schema/00-produce.ts';
-import type { Decoded, Encodable } from '../../../protocol/schema/table.ts';
+import { produceRequest, produceResponse } from './schema/00-produce.ts';
+import type { Decoded, Encodable } from './schema/table.ts';
 
 const PRODUCE = [produceRequest, produceResponse] as const;
 /** The last version that identifies topics by name. Later versions need `topicId`. */
