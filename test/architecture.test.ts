@@ -1,10 +1,14 @@
-/** `docs/architecture.md` names files and functions. A newcomer has to find each of them in the code. */
+/** `docs/architecture.md` and the folder READMEs name files and functions, all of which must exist. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 
 const root = join(import.meta.dirname, '..');
-const text = readFileSync(join(root, 'docs', 'architecture.md'), 'utf8');
+const sourceFolders = readdirSync(join(root, 'src'), { withFileTypes: true }).filter((entry) => entry.isDirectory());
+const readmes = [...sourceFolders.map(({ name }) => `src/${name}`), 'protocol', 'console', 'deploy', 'test'].map(
+  (folder) => `${folder}/README.md`,
+);
+const text = ['docs/architecture.md', ...readmes].map((path) => readFileSync(join(root, path), 'utf8')).join('\n');
 const paths = ['src', 'protocol', 'console', 'test', 'docs', 'deploy'].flatMap((folder) => [
   `/${folder}`,
   ...readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' }).map((path) => `/${join(folder, path)}`),
@@ -13,8 +17,8 @@ const paths = ['src', 'protocol', 'console', 'test', 'docs', 'deploy'].flatMap((
 /** The text often names only the end of a path, after the folder it is about. */
 const found = (name: string): string[] => paths.filter((path) => path.endsWith(`/${name.replace(/\/$/, '')}`));
 
-test('each file and folder in docs/architecture.md exists', () => {
-  const names = [...text.matchAll(/`([\w.-]+(?:\/[\w.-]+)*(?:\/|\.ts))`/g)].map(([, name]) => name!);
+test('each file and folder that the architecture docs name exists', () => {
+  const names = [...text.matchAll(/`([\w.-]+(?:\/[\w.-]+)*(?:\/|\.tsx?))`/g)].map(([, name]) => name!);
   expect(names.length).toBeGreaterThan(100);
   expect(names.filter((name) => found(name).length === 0)).toEqual([]);
 });
